@@ -26,4 +26,3 @@ pub(crate) mod reliance;
 pub mod safe_remedy;
 pub mod summary;
 pub(crate) mod symptoms;
-mod vetoes;

@@ -10,7 +10,6 @@ pub mod check;
 pub mod condition;
 pub mod config_change;
 pub mod excuse;
-pub mod harm;
 pub mod manual_step;
 pub mod notice;
 pub mod question;

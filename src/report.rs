@@ -27,7 +27,6 @@ use crate::facts::node::{Life, Witness};
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase};
 use crate::framework::cause::{Cause, CauseStatus, DriverCondition};
-use crate::framework::harm::Harm;
 use crate::framework::question::{Question, QuestionKind};
 use crate::framework::severity::Severity;
 use crate::framework::step::Queue;
@@ -156,7 +155,6 @@ pub struct FindingCause {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Warning {
     pub id: &'static str,
-    pub harm: Harm,
     /// `None` for an endpoint whose node id is unknown.
     pub subject: Option<Subject>,
     pub message: String,
@@ -522,23 +520,10 @@ impl ServerLog {
 pub struct Reach {
     /// `None` without `--server-properties`.
     pub file: Option<TriedFile>,
-    /// The requirements that only the file on the host of the node can show.
-    pub not_tried: Vec<NotChecked>,
+    /// The requirements that only the file on the host of the node can show. Each text follows `Not checked:`.
+    pub not_tried: Vec<String>,
     /// What wasn't tried either, but needs no proof, because it isn't new in the step.
-    pub background: Vec<NotChecked>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NotChecked {
-    /// The text follows `Not checked:`.
-    pub text: String,
-    pub harm: Harm,
-}
-
-impl NotChecked {
-    pub(crate) fn all(harm: Harm, texts: impl IntoIterator<Item = String>) -> impl Iterator<Item = Self> {
-        texts.into_iter().map(move |text| Self { text, harm })
-    }
+    pub background: Vec<String>,
 }
 
 #[derive(Debug, Clone, Serialize)]

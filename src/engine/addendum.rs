@@ -2,9 +2,11 @@
 
 use std::rc::Rc;
 
-use crate::engine::check_result::CheckResult;
+use crate::engine::check_result::{CheckResult, finding};
 use crate::engine::reliance::Reliance;
+use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::notice::{Notice, Occasion, WarningText};
 use crate::framework::question::QuestionKind;
 use crate::framework::severity::Severity;
 use crate::framework::tool_command::ToolCommand;
@@ -12,6 +14,7 @@ use crate::probe::snapshot::{Timestamp, Waiver};
 use crate::report::action::Action;
 use crate::report::comparison::Comparison;
 use crate::report::{Finding, FindingStatus, Problem, Verdict, Warning};
+use crate::rules::migration::remedies::ACCEPT_RISK;
 
 /// A question hands in its addendum before the conclusion, so that no report is changed afterward.
 #[derive(Debug, Clone, Default)]
@@ -92,6 +95,37 @@ impl Objection {
         let mut objection = Self::new((*result.finding).clone(), severity, action, weight);
         objection.problem.check = Some(result.check.id);
         Some(objection)
+    }
+
+    /// Closes an open gate over what the notice finds, because a script reads no warning. `advice` offers the
+    /// acceptance in `{ids}`.
+    pub(crate) fn of_notice(
+        notice: &Notice,
+        status: FindingStatus,
+        waiver: Waiver,
+        advice: &'static str,
+        view: &ClusterView<'_>,
+    ) -> Vec<Self> {
+        // A `Question` can't name the snapshots and files of the command, so the action prints no command.
+        let mut action = Action {
+            refers_to: None,
+            ..Action::plain(&ACCEPT_RISK.worded(advice)).with("ids", waiver.to_string())
+        };
+        action.accept(waiver);
+        let object = |text: WarningText| {
+            let finding = Finding {
+                says_unknown: status == FindingStatus::Unknown,
+                ..finding(notice.id, status, Subject::Cluster, text.clause)
+            };
+            Self {
+                waiver: Some(waiver),
+                ..Self::new(finding, Severity::Error, action.clone(), Weight::Last)
+            }
+        };
+        (notice.find)(view, Occasion::default())
+            .into_iter()
+            .map(object)
+            .collect()
     }
 
     /// Whether the objection affects the answer, given the `verdict` of the checks.

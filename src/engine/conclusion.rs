@@ -19,14 +19,12 @@ use crate::engine::problems::{add_new, find_problems, finding_problem};
 use crate::engine::reliance::Reliance;
 use crate::engine::summary::{progress, summarize};
 use crate::engine::symptoms::add_causes;
-use crate::engine::vetoes::vetoes;
 use crate::facts::brokers::metadata_lags;
 use crate::facts::cluster::kafka_versions;
 use crate::facts::leader::Leader;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
-use crate::framework::harm::Harm;
 use crate::framework::question::{Question, QuestionKind};
 use crate::framework::remedy::RemedyKind;
 use crate::framework::severity::Severity;
@@ -37,8 +35,8 @@ use crate::report::connection::Connection;
 use crate::report::roadmap::Roadmap;
 use crate::report::summary::Summary;
 use crate::report::{
-    Finding, FindingStatus, InterruptedTopics, NodeStatus, NotChecked, Problem, Progress, Reach, Report,
-    UnattendedStart, Verdict, Warning,
+    Finding, FindingStatus, InterruptedTopics, NodeStatus, Problem, Progress, Reach, Report, UnattendedStart, Verdict,
+    Warning,
 };
 use crate::rules::brokers::other_listeners::unchecked_listeners;
 use crate::rules::impact::Impact;
@@ -164,12 +162,6 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
     }
     add_causes(&mut case.results, case.evaluator);
     let judgement = inquiry.judge(&case);
-    if matches!(case.question.kind, QuestionKind::Gate(_)) && judgement.verdict == Verdict::Complete {
-        let of_notices = case.coverage.irreversible_warnings(&case.nodes, case.view());
-        addendum
-            .objections
-            .extend(vetoes(addendum.warnings.iter().chain(&of_notices)));
-    }
     addendum
         .objections
         .retain(|objection| objection.counts(case.question.kind, judgement.verdict));
@@ -455,9 +447,7 @@ fn with_started_nodes(reported: &[Outage], actions: &[Action], view: &ClusterVie
 /// A gate doesn't claim that clients can connect, so only a report on health names their listeners.
 fn with_other_listeners(mut reach: Reach, case: &Case<'_>) -> Reach {
     if case.coverage.has_health && !matches!(case.question.kind, QuestionKind::Gate(_)) {
-        reach
-            .background
-            .extend(NotChecked::all(Harm::Reversible, unchecked_listeners(case.view())));
+        reach.background.extend(unchecked_listeners(case.view()));
     }
     reach
 }

@@ -4,7 +4,6 @@ use crate::engine::failed_requests::{missing_metrics, request_warnings};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::check::{Check, unique};
-use crate::framework::harm::Harm;
 use crate::framework::notice::{self, Notice, Occasion, WarningText};
 use crate::probe::snapshot::Waiver;
 use crate::report::text::sentence;
@@ -37,18 +36,6 @@ impl Coverage {
     pub(super) fn stage_verdicts(&self) -> Vec<(&'static str, Verdict)> {
         let stages = self.stages.as_deref().unwrap_or(self.stage.as_slice());
         stages.iter().map(|stage| (stage.id, stage.verdict)).collect()
-    }
-
-    /// The warnings that keep a gate closed, although its checks pass.
-    pub(super) fn irreversible_warnings(&self, nodes: &[Subject], view: &ClusterView<'_>) -> Vec<Warning> {
-        let notices = NOTICES.iter().chain(self.notices.iter().copied());
-        let occasion = Occasion {
-            nodes,
-            checks: &self.checks,
-            ..Occasion::default()
-        };
-        let irreversible = notices.filter(|notice| matches!(notice.harm, Harm::Irreversible(_)));
-        find_warnings(notice::unique(irreversible), occasion, view)
     }
 
     pub(super) fn warnings(
@@ -89,7 +76,6 @@ pub(crate) fn find_warnings(
         for WarningText { node, clause } in (notice.find)(view, occasion) {
             warnings.push(Warning {
                 id: notice.id,
-                harm: notice.harm,
                 subject: node,
                 message: sentence(clause),
             });

@@ -7,7 +7,6 @@ use crate::facts::outages::outages;
 use crate::facts::subject::{Subject, join, list};
 use crate::facts::values::Phase;
 use crate::facts::view::ClusterView;
-use crate::framework::harm::Harm;
 use crate::probe::snapshot::{Error, ErrorKind, Gauge, Node, Scrape};
 use crate::report::text::sentence;
 use crate::report::{NodeLatency, Problem, Warning};
@@ -135,7 +134,6 @@ fn grouped<'a>(
         };
         Warning {
             id: error.kind.id(),
-            harm: Harm::Unrelated,
             subject,
             message: sentence(format!("{names}: {}", error.message)),
         }

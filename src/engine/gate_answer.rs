@@ -32,7 +32,6 @@ use crate::engine::nodes::nodes;
 use crate::engine::reliance::Reliance;
 use crate::engine::summary::progress;
 use crate::facts::subject::Subject;
-use crate::framework::harm::Harm;
 use crate::framework::question::Question;
 use crate::framework::remedy::RemedyKind;
 use crate::framework::step::Queue;
@@ -40,9 +39,7 @@ use crate::kafka::error::Error;
 use crate::probe::snapshot::{Endpoint, Snapshot};
 use crate::report::action::Action;
 use crate::report::summary::Summary;
-use crate::report::{
-    FindingStatus, InterruptedTopics, NodeStatus, NotChecked, Progress, Reach, Report, UnattendedStart, Verdict,
-};
+use crate::report::{FindingStatus, InterruptedTopics, NodeStatus, Progress, Reach, Report, UnattendedStart, Verdict};
 use crate::rules::restarts::interruptions::{Interruptions, STOP_NOTICES};
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
 use crate::rules::server_file::NextFile;
@@ -360,7 +357,7 @@ impl Inquiry for GateInquiry<'_> {
         let stopped = case.view().proposal.start_of.filter(|_| verdict == Verdict::Complete);
         let unreported =
             stopped.map(|node| format!("the release and the dynamic settings of {node}, because it is down"));
-        reach.not_tried.extend(NotChecked::all(Harm::Invisible, unreported));
+        reach.not_tried.extend(unreported);
         reach
     }
 

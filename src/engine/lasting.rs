@@ -7,7 +7,6 @@ use crate::engine::coverage::Coverage;
 use crate::facts::period::Period;
 use crate::facts::view::ClusterView;
 use crate::framework::check::Check;
-use crate::framework::harm::Harm;
 use crate::framework::span::Span;
 use crate::kafka::server_properties::settings::Mode;
 use crate::report::Warning;
@@ -43,7 +42,6 @@ pub(crate) fn warning(check: &'static Check, command: &str, view: &ClusterView<'
     let text = &evaluate_subject(check, view, subject).finding.text;
     Some(Warning {
         id: check.id,
-        harm: Harm::Checked(check.id),
         subject: subject.id().map(|_| subject),
         message: sentence(format!("{text}. Run kraft-check {command} for the repair")),
     })

@@ -7,7 +7,6 @@ use crate::engine::check_result::CheckResult;
 use crate::facts::statements::is_given_up;
 use crate::facts::subject::{Subject, list};
 use crate::facts::view::ClusterView;
-use crate::framework::harm::Harm;
 use crate::probe::snapshot::{NodeId, Waiver};
 use crate::report::text::sentence;
 use crate::report::{Finding, Warning};
@@ -123,7 +122,6 @@ fn about_check(findings: &[Rc<Finding>]) -> Vec<Warning> {
 fn warning(subject: Subject, clause: String) -> Warning {
     Warning {
         id: RISK_ACCEPTED,
-        harm: Harm::Chosen,
         subject: subject.id().map(|_| subject),
         message: sentence(clause),
     }

@@ -1,4 +1,4 @@
-//! Notices: what deserves a warning. It only affects the verdict if its harm can't be undone.
+//! Notices: what deserves a warning. A script reads no warning, so harm that can't be undone belongs in a check.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,6 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::bearing::Bearing;
 use crate::framework::check::Check;
-use crate::framework::harm::Harm;
 use crate::framework::manual_step::ManualStep;
 use crate::probe::snapshot::Waiver;
 
@@ -14,7 +13,6 @@ use crate::probe::snapshot::Waiver;
 pub struct Notice {
     pub id: &'static str,
     pub bearing: Bearing,
-    pub harm: Harm,
     /// Returns nothing if a value is unknown, unless the notice is about exactly that.
     pub find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText>,
     /// The first sentence of `explain`.

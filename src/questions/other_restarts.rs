@@ -73,7 +73,6 @@ pub(crate) static NO_OTHER_RESTART: Check = check(Definition {
 pub(crate) const RESTARTS_NOT_WATCHED: Notice = Notice {
     id: "restarts-not-watched",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let mut nodes = all_nodes(view);
         nodes.retain(|node| node_id(*node).and_then(|id| incarnation(view, id)).is_err());

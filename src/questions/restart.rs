@@ -223,7 +223,6 @@ fn stopping_brokers(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
 const ONLY_METADATA_COPY: Notice = Notice {
     id: "only-metadata-copy",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| match Voters.resolve(view).as_slice() {
         [voter] if occasion.nodes.iter().any(|node| node.id() == voter.id()) => {
             vec![WarningText::new(
@@ -244,7 +243,6 @@ const ONLY_METADATA_COPY: Notice = Notice {
 pub(crate) const LEADERS_NOT_BACK: Notice = Notice {
     id: "leaders-not-back",
     bearing: Bearing::Background,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let led_by_others = view.topics().into_iter().flat_map(|(_, topics)| &topics.led_by_others);
         let (brokers, counts): (Vec<Subject>, Vec<u32>) =
@@ -275,7 +273,6 @@ pub(super) const ELECT_PREFERRED: &ManualStep = &ManualStep {
 const ACTIVE_CONTROLLER: Notice = Notice {
     id: "active-controller",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| {
         let controller = if view.known_brokers.len() > 1 {
             zookeeper_controller(view)

@@ -9,7 +9,7 @@ use crate::engine::failed_requests::cluster_id;
 use crate::facts::Unavailable;
 use crate::facts::mode::{any_in_mode, uses_plain_zookeeper};
 use crate::facts::view::earlier;
-use crate::framework::harm::Veto;
+use crate::report::FindingStatus;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::text::format_age;
 use crate::rules::content::with_recording;
@@ -41,6 +41,10 @@ pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Addendum {
         addendum
             .warnings
             .extend(find_warnings(NOTICES, Occasion::default(), view).into_iter().next());
+        let advice = "If you have restored the controllers from a backup on purpose, repeat this command with --accept \
+            {ids}. A broker that starts deletes or hides the replicas that the controllers don't know.";
+        let status = FindingStatus::Blocked;
+        addendum.objections = Objection::of_notice(&METADATA_LOST, status, Waiver::MetadataLost, advice, view);
     }
     addendum
 }
@@ -87,12 +91,6 @@ fn recording<'v, 'a>(current: &'v ClusterView<'a>) -> Option<(&'v ClusterView<'a
 const METADATA_LOST: Notice = Notice {
     id: "metadata-lost",
     bearing: Bearing::Effect,
-    harm: Harm::Irreversible(Veto {
-        waiver: Waiver::MetadataLost,
-        is_doubt: false,
-        advice: "If you have restored the controllers from a backup on purpose, repeat this command with --accept \
-            {ids}. A broker that starts deletes or hides the replicas that the controllers don't know.",
-    }),
     find: |view, _| match recording(view) {
         Some((recorded, age)) if has_lost_metadata(recorded, view) => warn(format!(
             "the controllers have lost metadata since the snapshot {age} ago, so topics can be \
@@ -111,7 +109,6 @@ const METADATA_LOST: Notice = Notice {
 const NODES_NOT_COMPARED: Notice = Notice {
     id: "nodes-not-compared",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let Some((recorded, age)) = recording(view) else {
             return Vec::new();
@@ -138,7 +135,6 @@ const NODES_NOT_COMPARED: Notice = Notice {
 pub(crate) const NODES_CHANGED: Notice = Notice {
     id: "nodes-changed",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let Some((recorded, age)) = recording(view) else {
             return Vec::new();

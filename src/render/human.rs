@@ -245,7 +245,7 @@ fn tried_file(text: &mut Text, report: &Report, style: Style) {
 fn not_tried(text: &mut Text, report: &Report, style: Style) {
     let background: &[_] = if style.times { &report.reach.background } else { &[] };
     for part in report.reach.not_tried.iter().chain(background) {
-        text.line("Not checked: ", &format!("{}.", part.text));
+        text.line("Not checked: ", &format!("{part}."));
     }
 }
 

@@ -120,7 +120,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         rounds: &report.rounds,
         server_properties: &report.reach.file,
         server_log: report.server_log.as_ref().map(server_log),
-        not_tried: report.reach.not_tried.iter().chain(&report.reach.background).map(|part| sanitize(&part.text)).collect::<Vec<_>>(),
+        not_tried: report.reach.not_tried.iter().chain(&report.reach.background).map(|part| sanitize(part)).collect::<Vec<_>>(),
         plan: report.roadmap.as_ref().map(|it| roadmap::roadmap(it, Wording::of(report))),
         comparisons: &report.comparisons,
         stage: report.stage.map(stage),

@@ -42,10 +42,10 @@ pub(super) fn report(report: &Report) -> String {
         text += &line("warning", &assumption.message);
     }
     for part in &report.reach.not_tried {
-        text += &line("not-tried", &part.text);
+        text += &line("not-tried", part);
     }
     for part in &report.reach.background {
-        text += &line("also-not-tried", &part.text);
+        text += &line("also-not-tried", part);
     }
     for node in responding_nodes(report) {
         text += &line("responds", &next::name(node));

@@ -2,7 +2,6 @@
 
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
-use crate::framework::harm::Harm;
 use crate::kafka::client_properties::notes::PropertyWarning;
 use crate::report::Warning;
 
@@ -37,7 +36,6 @@ impl SettingsWarning {
     pub(crate) fn with(self, message: String) -> Warning {
         Warning {
             id: self.id(),
-            harm: Harm::Unrelated,
             subject: None,
             message,
         }

@@ -53,7 +53,6 @@ pub static NOTICES: &[Notice] = &[
 const TOPICS_IGNORED: Notice = Notice {
     id: "topics-ignored",
     bearing: Bearing::Effect,
-    harm: Harm::Chosen,
     find: |view, _| {
         let topics: Vec<&str> = view.declared.ignored_topics.iter().map(String::as_str).collect();
         if topics.is_empty() {
@@ -71,7 +70,6 @@ const TOPICS_IGNORED: Notice = Notice {
 const ADDRESS_WITHOUT_ID: Notice = Notice {
     id: "address-without-id",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, occasion| {
         let explanation = "no broker advertises this address, so its id is unknown. Add the id: ID@HOST:PORT";
         let addresses = unidentified_brokers(view, occasion).filter(|(_, ids)| ids.is_empty());
@@ -88,7 +86,6 @@ const ADDRESS_WITHOUT_ID: Notice = Notice {
 const ADDRESS_WITH_TWO_IDS: Notice = Notice {
     id: "address-with-two-ids",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, occasion| {
         let describe = |(address, ids): (&Endpoint, &BTreeSet<NodeId>)| {
             let ids = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" and ");
@@ -129,7 +126,6 @@ fn unidentified_brokers<'a>(
 const CONTROLLER_STATE_DIFFERS: Notice = Notice {
     id: "controller-state-differs",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let describe = |(id, difference)| {
             WarningText::new(Some(Subject::Controller(id)), format!("controller {id}'s {difference}"))
@@ -146,7 +142,6 @@ const CONTROLLER_STATE_DIFFERS: Notice = Notice {
 const COMBINED_NODE: Notice = Notice {
     id: "combined-node",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         // Before the controllers are running, a common id is a mistake in -C.
         let is_migrating = matches!(view.phase(), Phase::Migrating | Phase::GoingBack | Phase::Unknown);
@@ -168,7 +163,6 @@ const COMBINED_NODE: Notice = Notice {
 const BROKERS_NOT_ASKED: Notice = Notice {
     id: "brokers-not-asked",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| {
         let is_required = occasion
             .checks
@@ -189,7 +183,6 @@ const BROKERS_NOT_ASKED: Notice = Notice {
 const CONTROLLER_REPLACED: Notice = Notice {
     id: "controller-replaced",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| {
         if is_growing(view, occasion) {
             return Vec::new();
@@ -212,7 +205,6 @@ const CONTROLLER_REPLACED: Notice = Notice {
 const METRICS_NOT_PROVED: Notice = Notice {
     id: "metrics-not-proved",
     bearing: Bearing::Effect,
-    harm: Harm::Chosen,
     find: |view, _| {
         let evidence = MIGRATION_STATE
             .read(view, Subject::Quorum)
@@ -243,7 +235,6 @@ const METRICS_NOT_PROVED: Notice = Notice {
 const REGISTRATIONS_DENIED: Notice = Notice {
     id: "registrations-denied",
     bearing: Bearing::Effect,
-    harm: Harm::Chosen,
     find: |view, occasion| {
         if view.declared.brokers.is_none() || occasion.checks.iter().all(|check| check.id != NO_REGISTRATION_LEFT.id) {
             return Vec::new();
@@ -265,7 +256,6 @@ const REGISTRATIONS_DENIED: Notice = Notice {
 const CLUSTER_IDS_DIFFER: Notice = Notice {
     id: "cluster-ids-differ",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| different_clusters(view),
     meaning: "The addresses belong to different clusters.",
     manual_steps: &[CLUSTER_ID_ON_DISK],
@@ -314,7 +304,6 @@ fn different_clusters(view: &ClusterView<'_>) -> Vec<WarningText> {
 const CLUSTER_NOT_PROVED: Notice = Notice {
     id: "cluster-not-proved",
     bearing: Bearing::Requirement("same-cluster"),
-    harm: Harm::Checked("same-cluster"),
     find: |view, _| {
         // Without brokers there is nothing to compare. Without a leader, the findings explain the problem.
         let is_comparable = view.brokers().any(Node::responds) && LIVE_LEADER.truth(view, Subject::Quorum).is_proven();
@@ -335,7 +324,6 @@ const CLUSTER_NOT_PROVED: Notice = Notice {
 pub(crate) const RELEASE_UNKNOWN: Notice = Notice {
     id: "release-unknown",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let Some(to) = view.proposal.upgrade_to.filter(|to| to.is_unknown()) else {
             return Vec::new();

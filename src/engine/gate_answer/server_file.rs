@@ -3,11 +3,10 @@
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::gate::GateQuery;
 use crate::facts::view::ClusterView;
-use crate::framework::harm::Harm;
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::certificates::{address, inter_broker_listener};
-use crate::report::{FindingStatus, NotChecked, Reach, TriedFile};
+use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, groups, hides};
 use crate::rules::server_file::comparison::without_former_values;
 use crate::rules::server_file::delivery::{self, Readiness};
@@ -107,12 +106,10 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
     match NextFile::of_question(view).zip(tried.fits) {
         None => {
             let text = "the whole file, because an earlier stage isn't complete".to_owned();
-            reach.not_tried.extend(NotChecked::all(Harm::Unrelated, [text]));
+            reach.not_tried.push(text);
         }
         // The next answer can already be about a controller that runs.
-        Some((file, false)) => reach
-            .not_tried
-            .extend(NotChecked::all(Harm::Reversible, access::unknown_super_users(file))),
+        Some((file, false)) => reach.not_tried.extend(access::unknown_super_users(file)),
         Some((file, true)) => {
             reach.not_tried = new_parts_not_tried(file);
             reach.background = other_parts_not_tried(file);
@@ -124,17 +121,18 @@ pub(crate) fn reach_with_file(view: &ClusterView<'_>, tried: TriedFile) -> Reach
     }
 }
 
-fn new_parts_not_tried(file: NextFile<'_, '_>) -> Vec<NotChecked> {
+fn new_parts_not_tried(file: NextFile<'_, '_>) -> Vec<String> {
     let of_start = (logins::other_jaas_file(file).into_iter())
         .chain(super_users::unknown_user(file))
         .chain(images::not_tried(file))
         .chain(host::unreadable_draft(file))
         .chain(host::untried_zookeeper_login(file));
-    NotChecked::all(Harm::Reversible, only_on_host(file))
-        .chain(NotChecked::all(Harm::Reversible, unreported_file(file)))
-        .chain(NotChecked::all(Harm::Invisible, without_former_values(file)))
-        .chain(NotChecked::all(Harm::Reversible, access::not_compared(file)))
-        .chain(NotChecked::all(Harm::Reversible, of_start))
+    only_on_host(file)
+        .into_iter()
+        .chain(unreported_file(file))
+        .chain(without_former_values(file))
+        .chain(access::not_compared(file))
+        .chain(of_start)
         .collect()
 }
 
@@ -156,27 +154,25 @@ fn only_on_host(file: NextFile<'_, '_>) -> Vec<String> {
         .collect()
 }
 
-fn other_parts_not_tried(file: NextFile<'_, '_>) -> Vec<NotChecked> {
+fn other_parts_not_tried(file: NextFile<'_, '_>) -> Vec<String> {
     let of_host = host::not_tried(file)
         .into_iter()
         .chain(rules(Use::Control).flat_map(|rule| file.rebutted(rule)))
         .chain(logins::not_tried(file));
     let incoming = "whether the other nodes can connect to this one".to_owned();
     let of_restart = [restart_command::not_tried(file), Some(incoming), new_release(file.view)];
-    NotChecked::all(Harm::Reversible, of_host)
-        .chain(NotChecked::all(Harm::Invisible, not_compared(file)))
-        .chain(NotChecked::all(Harm::Reversible, of_restart.into_iter().flatten()))
+    of_host
+        .chain(not_compared(file))
+        .chain(of_restart.into_iter().flatten())
         .collect()
 }
 
 /// Lists what an open gate that starts a node couldn't try, because the question has no file.
-pub(super) fn not_tried_without_file(view: &ClusterView<'_>) -> Vec<NotChecked> {
+pub(super) fn not_tried_without_file(view: &ClusterView<'_>) -> Vec<String> {
     let file =
         "the next file, disk, logins and connections of the node (--server-properties FILE on its host)".to_owned();
     let of_step = new_connections(view).into_iter().chain(new_release(view));
-    NotChecked::all(Harm::Chosen, [file])
-        .chain(NotChecked::all(Harm::Reversible, of_step))
-        .collect()
+    [file].into_iter().chain(of_step).collect()
 }
 
 /// Each release has its own rules for a file, so the installed one can accept what the next one refuses.

@@ -15,7 +15,6 @@ use crate::rules::settings::reported::configs;
 pub(crate) const TOO_FEW_BROKERS: Notice = Notice {
     id: "too-few-brokers",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let brokers = count_brokers(view);
         let internal = INTERNAL_TOPICS
@@ -97,7 +96,6 @@ fn new_topics(brokers: usize, view: &ClusterView<'_>) -> Option<String> {
 pub(crate) const SAME_ADVERTISED_ADDRESS: Notice = Notice {
     id: "same-advertised-address",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let mut owners: BTreeMap<&str, BTreeSet<NodeId>> = BTreeMap::new();
         for configs in view.brokers().flat_map(|node| &node.configs.result) {

@@ -11,7 +11,6 @@ use crate::rules::settings::reported::VOTERS;
 pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
     id: "static-list-left",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let mut nodes = if is_dynamic(view).is_proven() {
             Nodes.resolve(view)
@@ -39,7 +38,6 @@ pub(crate) const STATIC_LIST_LEFT: Notice = Notice {
 pub(crate) const EVEN_VOTERS: Notice = Notice {
     id: "even-voters",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| {
         let count = view.voters.len();
         if count == 0 || is_growing(view, occasion) || !count.is_multiple_of(2) || !is_dynamic(view).is_proven() {
@@ -66,7 +64,6 @@ pub(crate) const EVEN_VOTERS: Notice = Notice {
 pub(crate) const QUORUM_STILL_STATIC: Notice = Notice {
     id: "quorum-still-static",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let mut features = view.log().into_iter().flat_map(|log| &log.records.features);
         let is_raised = features.any(|(name, level)| name == "kraft.version" && *level > 0);

@@ -15,7 +15,6 @@ use crate::rules::quorum::voters::replaced;
 pub(crate) const MIXED_VERSIONS: Notice = Notice {
     id: "mixed-versions",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let versions = kafka_versions(view);
         if versions.len() < 2 {
@@ -37,8 +36,7 @@ pub(crate) const MIXED_VERSIONS: Notice = Notice {
 
 pub(crate) const RELEASE_WITH_DEFECTS: Notice = Notice {
     id: "release-with-defects",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("release-keeps-metadata"),
+    bearing: Bearing::Requirement("release-keeps-metadata"),
     find: |view, _| {
         let releases = view.nodes().filter_map(|(_, node)| node.versions()?.releases());
         let oldest = releases.filter_map(|(oldest, _)| oldest.minor_of_3()).min();
@@ -58,7 +56,6 @@ pub(crate) const RELEASE_WITH_DEFECTS: Notice = Notice {
 pub(crate) const UPGRADES_LIMITED: Notice = Notice {
     id: "upgrades-limited",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let limits = replaced(view)
             .into_iter()
@@ -85,7 +82,6 @@ pub(crate) const UPGRADES_LIMITED: Notice = Notice {
 pub(crate) const UPGRADE_UNFINISHED: Notice = Notice {
     id: "upgrade-unfinished",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let (Phase::Upgrading { .. }, Some(finalized), Some(newest)) =
             (view.phase(), metadata_version(view), newest_level(view))
@@ -114,7 +110,6 @@ pub(crate) const UPGRADE_UNFINISHED: Notice = Notice {
 pub(crate) const FEATURES_BELOW_DEFAULT: Notice = Notice {
     id: "features-below-default",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let mut reported = view.brokers().filter_map(Node::versions);
         let Some(versions) = reported.find(|it| !it.finalized_features.is_empty()) else {

@@ -12,8 +12,7 @@ use crate::rules::settings::controllers::{CONTROLLER_HAS_SETTINGS, Difference, d
 
 pub(crate) const SETTINGS_DIFFER: Notice = Notice {
     id: "controller-settings-differ",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("controller-is-as-strict"),
+    bearing: Bearing::Requirement("controller-is-as-strict"),
     find: |view, occasion| {
         let is_problem = occasion.problems.contains(&CONTROLLER_HAS_SETTINGS.id);
         let describe = |Difference { broker, value, .. }: &Difference<'_>| {
@@ -53,7 +52,6 @@ pub(crate) const SETTINGS_DIFFER: Notice = Notice {
 pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
     id: "topics-with-one-replica",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let lacks_factor = |controller| {
             let differences = differences(view, controller).unwrap_or_default();
@@ -86,7 +84,6 @@ pub(crate) const TOPICS_WITH_ONE_REPLICA: Notice = Notice {
 pub(crate) const MIN_ISR_DIFFERS: Notice = Notice {
     id: "min-isr-differs",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let mut brokers_by_value: BTreeMap<u32, Vec<Subject>> = BTreeMap::new();
         for (id, value) in MinIsrs::of(view).of_brokers() {

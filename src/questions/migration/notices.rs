@@ -12,7 +12,6 @@ use crate::rules::settings::reported::{broker_configs, configs};
 pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
     id: "controllers-not-checked",
     bearing: Bearing::Requirement("file-fits-cluster"),
-    harm: Harm::Checked("controllers-compared"),
     find: |view, _| {
         let mut controllers = Controllers.resolve(view);
         controllers.retain(|controller| view.node(*controller).is_ok_and(|node| node.configs.result.is_err()));
@@ -48,7 +47,6 @@ pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
 pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
     id: "secret-not-compared",
     bearing: Bearing::Requirement("file-fits-cluster"),
-    harm: Harm::Reversible,
     find: |view, occasion| {
         let has_secret =
             broker_configs(view).is_ok_and(|configs| configs.source(ENCODER_SECRET) == Some(STATIC_BROKER_CONFIG));
@@ -70,7 +68,6 @@ pub(crate) const SECRET_NOT_COMPARED: Notice = Notice {
 pub(crate) const PROTOCOL_NOT_COMPARED: Notice = Notice {
     id: "protocol-not-compared",
     bearing: Bearing::Requirement("file-fits-cluster"),
-    harm: Harm::Reversible,
     find: |view, _| {
         if !has_confluent_level(view).is_proven() {
             return Vec::new();
@@ -92,7 +89,6 @@ pub(crate) const PROTOCOL_NOT_COMPARED: Notice = Notice {
 pub(crate) const BROKER_ID_GENERATED: Notice = Notice {
     id: "broker-id-generated",
     bearing: Bearing::Requirement("file-is-valid"),
-    harm: Harm::Reversible,
     find: |view, _| {
         let mut brokers = KnownBrokers.resolve(view);
         brokers.retain(|broker| configs(view, *broker).is_ok_and(|(it, _)| it.has_generated_id()));

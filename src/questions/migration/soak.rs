@@ -9,7 +9,6 @@ use crate::engine::coverage::find_warnings;
 use crate::engine::failed_requests::cluster_id;
 use crate::facts::migration_state::has_finalization_begun;
 use crate::facts::view::earlier;
-use crate::framework::harm::Veto;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::complete::evaluate;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
@@ -83,12 +82,7 @@ impl SoakPeriod {
         let required = u64::try_from(self.required.as_millis()).unwrap_or(u64::MAX);
         let end = Timestamp(self.began.0.saturating_add(required));
         if view.probe.ended >= end {
-            let warnings = find_warnings([&ATTEMPT_NOT_CHECKED], Occasion::default(), &view);
-            return Ok(Addendum {
-                soak: Some(SoakState::Over),
-                warnings,
-                ..Addendum::default()
-            });
+            return Ok(after_end(&view));
         }
         let age = format_age(view.probe.ended.since(self.began));
         let required = format_age(self.required);
@@ -101,16 +95,29 @@ impl SoakPeriod {
     }
 }
 
+/// The earlier probe of `view` is the proof.
+fn after_end(view: &ClusterView<'_>) -> Addendum {
+    let advice = "If no broker has used ZooKeeper since the snapshot, repeat this command with --accept {ids}. \
+        Otherwise, delete the snapshot, and save a new one, because finalizing can't be undone.";
+    let status = FindingStatus::Unknown;
+    Addendum {
+        objections: Objection::of_notice(
+            &ATTEMPT_NOT_CHECKED,
+            status,
+            Waiver::SoakAttemptNotChecked,
+            advice,
+            view,
+        ),
+        soak: Some(SoakState::Over),
+        warnings: find_warnings([&ATTEMPT_NOT_CHECKED], Occasion::default(), view),
+        ..Addendum::default()
+    }
+}
+
 /// This notice is evaluated on a view whose earlier probe is the proof of the soak period.
 pub(crate) const ATTEMPT_NOT_CHECKED: Notice = Notice {
     id: "soak-attempt-not-checked",
     bearing: Bearing::Effect,
-    harm: Harm::Irreversible(Veto {
-        waiver: Waiver::SoakAttemptNotChecked,
-        is_doubt: true,
-        advice: "If no broker has used ZooKeeper since the snapshot, repeat this command with --accept {ids}. \
-            Otherwise, delete the snapshot, and save a new one, because finalizing can't be undone.",
-    }),
     find: |view, _| {
         let is_unknown = earlier(view).is_ok_and(|proof| has_broker_returned(proof, view) == Truth::Unknown);
         let is_dual_write = view.log_shows(|log| log.records.is_dual_write()).is_proven();

@@ -10,7 +10,7 @@ use crate::engine::problems::{add_new, dangers, find_problems};
 use crate::facts::control::all_running_without_flag;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::report::action::Action;
-use crate::report::{FindingStatus, NotChecked, Reach, Report, ServerLog, Verdict};
+use crate::report::{FindingStatus, Reach, Report, ServerLog, Verdict};
 use crate::rules::cluster_id::OTHER_CLUSTER;
 use crate::rules::prelude::*;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
@@ -126,9 +126,7 @@ impl FileDiagnosis {
         let of_root = NextFile::of_question(view).and_then(disks::directory_of_root);
         let rights = of_root.map(|it| format!("the rights of the user of Kafka, because {} belongs to root", it.path));
         let of_next_start = self.doubts.iter().cloned().chain(rights);
-        reach
-            .not_tried
-            .splice(0..0, NotChecked::all(Harm::Unrelated, of_next_start));
+        reach.not_tried.splice(0..0, of_next_start);
         reach.not_tried.append(&mut reach.background);
         reach
     }

@@ -13,7 +13,6 @@ use crate::rules::settings::reported::{configs, upgrade_responses};
 pub(crate) const METRICS_LOST: Notice = Notice {
     id: "metrics-lost",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let Some(target) = target(view) else { return Vec::new() };
         let mut lines: BTreeMap<String, Vec<Subject>> = BTreeMap::new();
@@ -41,7 +40,6 @@ pub(crate) const METRICS_LOST: Notice = Notice {
 pub(crate) const PLUGINS: Notice = Notice {
     id: "third-party-plugins",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let Some((major, minor)) = target(view) else {
             return Vec::new();
@@ -77,7 +75,6 @@ pub(crate) const PLUGINS: Notice = Notice {
 pub(crate) const OLD_ZOOKEEPER: Notice = Notice {
     id: "old-zookeeper",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let has_config = upgrade_responses(view)
             .ok()

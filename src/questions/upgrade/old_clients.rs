@@ -42,7 +42,6 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     };
     let warning = warning.map(|message| Warning {
         id: OLD_CLIENTS,
-        harm: Harm::Reversible,
         subject: None,
         message,
     });
@@ -67,7 +66,6 @@ pub(crate) fn last_chance_for_old_clients(query: &GateQuery<'_>, verdict: Verdic
         clients, first search the logs of the brokers for UnsupportedVersionException.";
     let warning = Warning {
         id: OLD_CLIENTS,
-        harm: Harm::Invisible,
         subject: None,
         message: message.to_owned(),
     };

@@ -277,7 +277,6 @@ pub const LISTS_ONLY_GONE: Signal<bool> = signal("list without a running control
 pub(crate) static CONTROLLER_LIST_NOT_CHECKED: Notice = Notice {
     id: "controller-list-not-checked",
     bearing: Bearing::Requirement("node-reaches-peers"),
-    harm: Harm::Reversible,
     find: |view, _| warn_of_unchecked_lists(view),
     meaning: "No controller advertises this address in the list of a broker. It can be a load balancer, or outdated.",
     manual_steps: &[CONTROLLER_LIST, STATUS],
@@ -356,7 +355,6 @@ pub(crate) fn dependent_brokers(view: &ClusterView<'_>) -> Vec<Subject> {
 pub(crate) const CONTROLLER_LIST_OUTDATED: Notice = Notice {
     id: "controller-list-outdated",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| warn_of_outdated_lists(view),
     meaning: "No controller in the list of this broker is running. The broker is fenced after the next election.",
     manual_steps: &[CONTROLLER_LIST, STATUS],

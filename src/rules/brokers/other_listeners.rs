@@ -14,7 +14,6 @@ use crate::rules::prelude::*;
 pub(crate) const LISTENERS_NOT_CHECKED: Notice = Notice {
     id: "listeners-not-checked",
     bearing: Bearing::Background,
-    harm: Harm::Reversible,
     find: |view, _| {
         let clause = unchecked_listeners(view).map(|it| format!("not checked: {it}"));
         clause.map_or_default(warn)

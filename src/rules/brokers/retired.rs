@@ -9,7 +9,6 @@ use crate::rules::restarts::outages::FINISH_REMOVAL;
 pub(crate) const BROKER_RETIRED: Notice = Notice {
     id: "broker-retired",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let others = view
             .retired_brokers

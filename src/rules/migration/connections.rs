@@ -55,7 +55,6 @@ pub const INTER_BROKER_LISTENER_MATCHES: Signal<bool> =
 pub(crate) const CONTROLLER_USES_OTHER_LISTENER: Notice = Notice {
     id: "controller-uses-other-listener",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| {
         let Some(of_brokers) = broker_configs(view).ok().map(inter_broker_listener) else {
             return Vec::new();

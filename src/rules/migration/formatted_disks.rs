@@ -51,7 +51,6 @@ fn starts_with_unread_disk(view: &ClusterView<'_>) -> bool {
 pub(crate) const FORMATTED_DIRECTORIES: Notice = Notice {
     id: "formatted-directories",
     bearing: Bearing::Background,
-    harm: Harm::Reversible,
     find: |_, occasion| {
         let clause = "brokers whose log directories were formatted during the migration need a \
             manual change before the last restart (kraft-check explain rollback)";
@@ -73,7 +72,6 @@ pub(crate) const FORMATTED_DIRECTORIES: Notice = Notice {
 pub(crate) const DISK_FORMAT_NOT_READ: Notice = Notice {
     id: "disk-format-not-read",
     bearing: Bearing::Requirement("disk-fits"),
-    harm: Harm::Reversible,
     find: |view, _| {
         if !starts_with_unread_disk(view) {
             return Vec::new();
@@ -88,7 +86,6 @@ pub(crate) const DISK_FORMAT_NOT_READ: Notice = Notice {
 pub(crate) const BROKER_FORMATTED: Notice = Notice {
     id: "broker-formatted",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let formatted = view.known_brokers.iter().filter(|id| is_formatted(view, **id));
         let brokers: Vec<Subject> = formatted.copied().map(Subject::Broker).collect();

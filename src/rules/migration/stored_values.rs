@@ -60,7 +60,6 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
 pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {
     id: "values-not-checked",
     bearing: Bearing::Requirement("no-padded-value"),
-    harm: Harm::Checked("zookeeper-was-read"),
     find: |view, _| match zookeeper_content(view) {
         Ok((content, _)) if content.denied.contains(&Kind::TopicSettings) => {
             warn("can't check the settings of topics for blanks, because ZooKeeper requires a login")

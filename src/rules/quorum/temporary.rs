@@ -114,8 +114,7 @@ fn temporary(view: &ClusterView<'_>) -> Vec<(Subject, String)> {
 
 pub(crate) const TEMPORARY_METADATA: Notice = Notice {
     id: "temporary-metadata",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("metadata-is-durable"),
+    bearing: Bearing::Requirement("metadata-is-durable"),
     find: |view, _| {
         let (controllers, directories): (Vec<_>, Vec<_>) = temporary(view).into_iter().unzip();
         // The gate of the finalization has the check instead.

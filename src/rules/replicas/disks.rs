@@ -15,7 +15,6 @@ const RESERVE_BYTES: u64 = 5_000_000_000;
 pub(crate) const DISK_ALMOST_FULL: Notice = Notice {
     id: "disk-almost-full",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let disks: BTreeMap<_, _> = almost_full(view)
             .map(|(id, disk)| ((disk.usable, id, &disk.path), disk))
@@ -108,7 +107,6 @@ pub(crate) const FREE_SPACE: &ManualStep = &ManualStep {
 pub(crate) const DISK_WAS_ALMOST_FULL: Notice = Notice {
     id: "disk-was-almost-full",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         let has_failed = |(id, disk): &(NodeId, &Disk)| match view.broker(*id) {
             Ok((node, _)) => node

@@ -145,7 +145,6 @@ fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
 pub(crate) const STRAY_RECORDS: Notice = Notice {
     id: "stray-records",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| {
         let is_named = occasion.problems.contains(&NO_REPLACED_PARTITION.id);
         let unnamed = strays(view).filter(|stray| !is_named || ids_if_replaced(stray).is_none());

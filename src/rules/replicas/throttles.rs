@@ -294,7 +294,6 @@ pub(crate) fn zookeeper_target(view: &ClusterView<'_>) -> Option<Target> {
 pub(crate) const THROTTLE_LEFT: Notice = Notice {
     id: "throttle-left",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: throttles_before_stop,
     meaning: "A throttle has outlived its reassignment. Replicas that are in sync don't feel it. \
         After a restart, they never catch up if producers write faster than the throttle allows.",

@@ -244,7 +244,6 @@ pub(crate) static STOP_NOTICES: [&Notice; 4] = [
 static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
     id: "no-controlled-shutdown",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let is_off = |broker: &Subject| {
             configs(view, *broker).is_ok_and(|(configs, _)| configs.value(CONTROLLED_SHUTDOWN) == Some("false"))
@@ -275,7 +274,6 @@ static NO_CONTROLLED_SHUTDOWN: Notice = Notice {
 static TOPICS_UNAVAILABLE: Notice = Notice {
     id: "topics-unavailable",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| {
         let first = occasion.nodes.first().copied();
         let Interruptions {

@@ -120,7 +120,6 @@ pub(crate) fn date(at: Timestamp) -> String {
 pub(crate) const CERTIFICATE_EXPIRES: Notice = Notice {
     id: "certificate-expires",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, occasion| {
         let mut ends = expiring(view);
         if occasion.problems.contains(&CERTIFICATES_VALID.id) {
@@ -176,7 +175,6 @@ pub(crate) fn expiring(view: &ClusterView<'_>) -> Vec<(Timestamp, Subject)> {
 pub(crate) static CERTIFICATE_NOT_CHECKED: Notice = Notice {
     id: "certificate-not-checked",
     bearing: Bearing::Requirement("listeners-open"),
-    harm: Harm::Reversible,
     find: |view, _| {
         let is_down =
             |node: Subject| matches!(node, Subject::Controller(_)) && view.standing(node).is_member.is_ruled_out();

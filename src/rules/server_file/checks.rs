@@ -535,7 +535,6 @@ pub(crate) const NOTICES: [&Notice; 6] = [
 const AUTHORIZER_IS_IDLE: Notice = Notice {
     id: "new-authorizer",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| {
         if !NextFile::of_question(view).is_some_and(access::gets_idle_authorizer) {
             return Vec::new();
@@ -551,7 +550,6 @@ const AUTHORIZER_IS_IDLE: Notice = Notice {
 const OWN_LOGIN_REFUSED: Notice = Notice {
     id: "own-login-refused",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let reason = NextFile::of_question(view).and_then(access::own_login_refused);
         reason.map_or_default(warn)
@@ -565,8 +563,7 @@ const OWN_LOGIN_REFUSED: Notice = Notice {
 
 const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("file-keeps-records"),
+    bearing: Bearing::Requirement("file-keeps-records"),
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
             let to_warning = |it| WarningText::new(Some(file.node), format!("not part of this step: {it}"));
@@ -583,7 +580,6 @@ const FILE_DIFFERS: Notice = Notice {
 const DIRECTORY_FORMATTED: Notice = Notice {
     id: "directory-formatted",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
             let paths: Vec<String> = disks::formatted_directories(file)
@@ -609,7 +605,6 @@ const DIRECTORY_FORMATTED: Notice = Notice {
 const DIRECTORY_OF_ROOT: Notice = Notice {
     id: "directory-of-root",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, occasion| {
         let directory = if occasion.problems.is_empty() {
             NextFile::of_question(view).and_then(disks::formatted_by_root)

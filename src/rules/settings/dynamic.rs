@@ -212,7 +212,6 @@ pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that t
 pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
     bearing: Bearing::Requirement("dynamic-settings-kept"),
-    harm: Harm::Chosen,
     find: |view, occasion| {
         if !occasion.accepted.contains(&Waiver::DynamicSettingsKept) {
             return Vec::new();

@@ -481,7 +481,6 @@ fn last_to_start(view: &ClusterView<'_>) -> Option<NodeId> {
 pub(crate) const TOPIC_IDS_NOT_CHECKED: Notice = Notice {
     id: "topic-ids-not-checked",
     bearing: Bearing::Requirement("replicas-have-topic-id"),
-    harm: Harm::Checked("replica-ids-visible"),
     find: |view, _| {
         let Ok(ids) = &view.probe.topic_ids.result else {
             return Vec::new();

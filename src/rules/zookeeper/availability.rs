@@ -54,7 +54,6 @@ pub(crate) const ZOOKEEPER_NEEDED: Check = Check {
 pub(crate) const ZOOKEEPER_SERVER_FAILS: Notice = Notice {
     id: "zookeeper-server-fails",
     bearing: Bearing::Effect,
-    harm: Harm::Reversible,
     find: |view, _| {
         let read = znodes(view, "/cluster/id").into_iter();
         read.flat_map(|(znodes, _)| &znodes.failing_servers)

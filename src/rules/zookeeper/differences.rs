@@ -26,8 +26,7 @@ pub(crate) const ZOOKEEPER_HAS_CONTENT: Check = check(Definition {
 
 pub(crate) const DELETED_COMES_BACK: Notice = Notice {
     id: "deleted-comes-back",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("same-access"),
+    bearing: Bearing::Requirement("same-access"),
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
@@ -46,8 +45,7 @@ pub(crate) const DELETED_COMES_BACK: Notice = Notice {
 
 pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
     id: "only-in-zookeeper",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("same-access"),
+    bearing: Bearing::Requirement("same-access"),
     find: |view, _| {
         describe(view, extra, |items| {
             format!(
@@ -66,8 +64,7 @@ pub(crate) const ONLY_IN_ZOOKEEPER: Notice = Notice {
 
 pub(crate) const ZOOKEEPER_BROKERS_MISS: Notice = Notice {
     id: "zookeeper-brokers-miss",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("same-access"),
+    bearing: Bearing::Requirement("same-access"),
     find: |view, _| {
         describe(view, lacking, |items| {
             format!(

@@ -211,7 +211,6 @@ pub(crate) const WAIT_FOR_ZOOKEEPER: Remedy = Remedy::new(
 
 /// The variant of `zookeeper-not-checked` for a gate before the metadata migration.
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice = Notice {
-    harm: Harm::Checked("zookeeper-was-read"),
     ..not_checked(|view, occasion| {
         let Err(it) = CONTROLLERS_USE_ZOOKEEPER.read(view, Subject::Quorum) else {
             return Vec::new();
@@ -229,7 +228,6 @@ const fn not_checked(find: fn(&ClusterView<'_>, Occasion<'_>) -> Vec<WarningText
     Notice {
         id: "zookeeper-not-checked",
         bearing: Bearing::Requirement("no-migration-znode"),
-        harm: Harm::Checked("zookeeper-compared"),
         find,
         meaning: "kraft-check can't read /controller and /migration in ZooKeeper, so it doesn't \
             know whether the controllers still write changes to ZooKeeper.",
@@ -249,7 +247,6 @@ fn unread(effect: &str, error: &Error, view: &ClusterView<'_>) -> Vec<WarningTex
 pub(crate) const ZOOKEEPER_NOT_REACHED: Notice = Notice {
     id: "zookeeper-not-reached",
     bearing: Bearing::Requirement("node-reaches-peers"),
-    harm: Harm::Reversible,
     find: |view, _| {
         let is_needed = BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();
         let seems_fine = ZOOKEEPER_REFUSES.truth(view, Subject::Cluster).is_ruled_out();
@@ -299,8 +296,7 @@ pub(crate) const DUAL_WRITE_NOT_CHECKED: Notice = not_checked(|view, occasion| {
 /// Once no broker uses ZooKeeper, only a rollback would need the missing changes.
 pub(crate) const DUAL_WRITE_STOPPED: Notice = Notice {
     id: "dual-write-stopped",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("zookeeper-gets-changes"),
+    bearing: Bearing::Requirement("zookeeper-gets-changes"),
     find: |view, occasion| {
         let has_stopped = matches!(optional_dual_write(view), Some(Ok(active)) if !active.value);
         let is_needed = || BROKER_ON_ZOOKEEPER.truth(view, Subject::Quorum).is_proven();

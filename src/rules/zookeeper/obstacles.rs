@@ -282,8 +282,7 @@ fn create_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
 /// Warns in the answers that don't report `zookeeper-can-store` as a problem.
 pub(crate) const UNSTORABLE_METADATA: Notice = Notice {
     id: "unstorable-metadata",
-    bearing: Bearing::Effect,
-    harm: Harm::Checked("zookeeper-can-store"),
+    bearing: Bearing::Requirement("zookeeper-can-store"),
     find: |view, occasion| match unstorable(view) {
         Some([first, ..]) if !occasion.problems.contains(&ZOOKEEPER_CAN_STORE.id) => warn(format!(
             "ZooKeeper can't store {first}, so it gets no more changes after an election (kraft-check status)"

@@ -20,11 +20,9 @@ use support::simulated::situations::{Addresses, clusters, snapshot};
 use crate::harness::binary::run;
 use crate::harness::gates::{gate, restart};
 use crate::unknown::hidden::{Question, questions};
-use crate::verdicts::harm::scale::assert_no_open_harm;
 use crate::verdicts::upgrade::to_kafka_4::snapshot as in_phase;
 
 fn assert_sound(report: &Report, context: &str) {
-    assert_no_open_harm(report, context);
     if !report.verdict.is_yes() {
         let has_failure = report
             .findings

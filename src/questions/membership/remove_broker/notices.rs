@@ -15,7 +15,6 @@ pub(super) static NOTICES: &[Notice] = &[FEWER_RACKS, TOO_FEW_BROKERS_REMAIN];
 const FEWER_RACKS: Notice = Notice {
     id: "fewer-racks",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, occasion| {
         let Some(id) = occasion.nodes.first().and_then(|node| node.id()) else {
             return Vec::new();
@@ -53,7 +52,6 @@ const FEWER_RACKS: Notice = Notice {
 const TOO_FEW_BROKERS_REMAIN: Notice = Notice {
     id: "too-few-brokers-remain",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: too_few_brokers_remain,
     meaning: "Kafka can't create a topic with more replicas than there are brokers. It creates the \
         topics for consumer groups and transactions at their first use.",

@@ -172,7 +172,6 @@ pub static FINALIZE: Step = Step {
 const TWO_VOTERS: Notice = Notice {
     id: "two-voters",
     bearing: Bearing::Effect,
-    harm: Harm::Unrelated,
     find: |view, _| match view.voters.len() {
         2 => warn("while a controller restarts, the quorum has no leader, because it has only two voters"),
         _ => Vec::new(),

@@ -116,7 +116,7 @@ async fn stopped_broker_without_former_values_starts_and_says_so() {
         let open = ask(snapshot);
         assert_eq!(open.verdict, Verdict::Complete, "{}", open.summary);
         let mut parts = open.reach.not_tried.iter();
-        parts.any(|it| it.text.contains("deletes records or widens access"))
+        parts.any(|it| it.contains("deletes records or widens access"))
     };
     let cluster = to_kafka_4::snapshot("nothing-begun", &[(1, Fault::Down)]).await;
     let mut stopped = with_file(&cluster, 1, None, OF_BROKER);

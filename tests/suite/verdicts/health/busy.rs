@@ -241,12 +241,12 @@ async fn pager_keeps_the_numbers_next_to_long_paths() {
 #[tokio::test(start_paused = true)]
 async fn listeners_that_werent_asked_are_named() {
     let (mut snapshot, _) = observe(&in_phase("nothing-begun")).await;
-    assert_eq!(health(&snapshot).reach.background, []);
+    assert_eq!(health(&snapshot).reach.background, [""; 0]);
     for node in nodes(&mut snapshot, NodeKind::Broker) {
         let listeners = format!("INTERNAL://{},CLIENTS://b:9094", node.endpoint);
         set(node, "advertised.listeners", &listeners, STATIC_BROKER_CONFIG);
     }
     let expected = ["whether clients can use the listener CLIENTS of the brokers"];
     let background = health(&snapshot).reach.background;
-    assert_eq!(background.iter().map(|it| &it.text).collect::<Vec<_>>(), expected);
+    assert_eq!(background, expected);
 }
