@@ -10,6 +10,7 @@ pub mod check;
 pub mod condition;
 pub mod config_change;
 pub mod excuse;
+pub mod loss;
 pub mod manual_step;
 pub mod notice;
 pub mod question;

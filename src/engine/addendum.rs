@@ -6,6 +6,7 @@ use crate::engine::check_result::{CheckResult, finding};
 use crate::engine::reliance::Reliance;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::loss::Loss;
 use crate::framework::notice::{Notice, Occasion, WarningText};
 use crate::framework::question::QuestionKind;
 use crate::framework::severity::Severity;
@@ -102,7 +103,7 @@ impl Objection {
     pub(crate) fn of_notice(
         notice: &Notice,
         status: FindingStatus,
-        waiver: Waiver,
+        (waiver, loss): (Waiver, Loss),
         advice: &'static str,
         view: &ClusterView<'_>,
     ) -> Vec<Self> {
@@ -111,7 +112,7 @@ impl Objection {
             refers_to: None,
             ..Action::plain(&ACCEPT_RISK.worded(advice)).with("ids", waiver.to_string())
         };
-        action.accept(waiver);
+        action.accept(loss);
         let object = |text: WarningText| {
             let finding = Finding {
                 says_unknown: status == FindingStatus::Unknown,

@@ -4,6 +4,7 @@ use crate::engine::check_result::CheckResult;
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
+use crate::framework::loss::Loss;
 use crate::framework::remedy::{Remedy, Targets};
 use crate::framework::scope::Scope;
 use crate::report::action::Action;
@@ -27,7 +28,7 @@ pub(crate) fn safe_remedy(result: &CheckResult, view: &ClusterView<'_>) -> Chose
     let remedy = alternative
         .map_or(&check.remedy, |alternative| &alternative.remedy)
         .for_cluster(view);
-    if remedy.deletes_data
+    if remedy.loss == Loss::Data
         && let Some(check) = purposes::against_deletion(view)
     {
         return ChosenRemedy {

@@ -10,7 +10,7 @@ use crate::framework::condition::Condition;
 use crate::framework::excuse::Excuse;
 use crate::framework::manual_step::ManualStep;
 use crate::framework::remedy::{Alternative, Remedy};
-use crate::framework::risk::{Risk, SingleFlaws};
+use crate::framework::risk::Risk;
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
@@ -82,7 +82,6 @@ pub struct Check {
     pub alternative: Option<Alternative>,
     pub never: Option<&'static str>,
     pub risk: Option<Risk>,
-    pub single_flaws: Option<SingleFlaws>,
     pub last_known: Option<LastKnown>,
     pub excuse: Excuse,
 }
@@ -134,7 +133,6 @@ pub(crate) const fn check(definition: Definition) -> Check {
         alternative: None,
         never: None,
         risk: None,
-        single_flaws: None,
         last_known: None,
         excuse: Excuse::Nothing,
     }
@@ -232,14 +230,6 @@ impl Check {
     pub(crate) const fn acceptable(self, risk: Risk) -> Self {
         Self {
             risk: Some(risk),
-            ..self
-        }
-    }
-
-    /// Lets a person accept each flaw that the check finds, with its code.
-    pub(crate) const fn acceptable_one_by_one(self, flaws: SingleFlaws) -> Self {
-        Self {
-            single_flaws: Some(flaws),
             ..self
         }
     }

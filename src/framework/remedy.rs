@@ -6,6 +6,7 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::caution::{Caution, When};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::loss::Loss;
 use crate::framework::question::Question;
 use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::{NodeId, Waiver};
@@ -25,9 +26,7 @@ pub struct Remedy {
     pub stops_nodes: bool,
     /// What would close the gate before the restart, although the restart cures it.
     pub cures: Option<Waiver>,
-    pub irreversible: bool,
-    /// A remedy that deletes data is only advised if brokers and controllers are proved to be one cluster.
-    pub deletes_data: bool,
+    pub loss: Loss,
     /// What the action changes in the properties file of this node.
     pub config: Option<fn(&ClusterView<'_>, Subject) -> ConfigChange>,
     /// Returns the commands in the order in which they must run.
@@ -81,8 +80,7 @@ impl Remedy {
             pace: Pace::Any,
             stops_nodes: false,
             cures: None,
-            irreversible: false,
-            deletes_data: false,
+            loss: Loss::Reversible,
             config: None,
             commands: None,
             cautions: None,
@@ -158,15 +156,15 @@ impl Remedy {
 
     pub(crate) const fn irreversible(self) -> Self {
         Self {
-            irreversible: true,
+            loss: Loss::Irreversible,
             ..self
         }
     }
 
     pub(crate) const fn deletes_data(self) -> Self {
         Self {
-            deletes_data: true,
-            ..self.irreversible()
+            loss: Loss::Data,
+            ..self
         }
     }
 

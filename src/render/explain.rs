@@ -400,10 +400,10 @@ fn of_check(check: &'static Check) -> Article {
     if check.is_optional {
         meaning.push_str(" If the value is unknown, the check is skipped.");
     }
-    if let Some(risk) = check.risk {
-        meaning.extend([" A person can waive it with --accept ", risk.waiver.id(), "."]);
+    if let Some(waiver) = check.risk.and_then(|risk| risk.waiver) {
+        meaning.extend([" A person can waive it with --accept ", waiver.id(), "."]);
     }
-    if check.single_flaws.is_some() {
+    if check.risk.is_some_and(|risk| risk.flaws.is_some()) {
         meaning.push_str(" The gate prints an --accept for each flaw, unless the start could destroy data.");
     }
     let containing = checklists()

@@ -4,9 +4,9 @@ use crate::facts::subject::{Subject, count_nodes, dedup_nodes};
 use crate::facts::view::ClusterView;
 use crate::framework::caution::{Caution, Phrase, When};
 use crate::framework::config_change::ConfigChange;
+use crate::framework::loss::Loss;
 use crate::framework::question::Question;
 use crate::framework::remedy::{Pace, Remedy, RemedyKind, Soak};
-use crate::framework::risk::Loss;
 use crate::framework::scope::Scope;
 use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::trial::Trial;
@@ -28,8 +28,7 @@ pub struct Action {
     pub when: Option<When>,
     pub pace: Pace,
     pub stops_nodes: bool,
-    pub irreversible: bool,
-    pub deletes_data: bool,
+    pub loss: Loss,
     pub config: Option<ConfigChange>,
     /// The path of the file that has been tried, and has the changes of the action.
     pub file: Option<String>,
@@ -92,8 +91,7 @@ impl Action {
             when: remedy.when,
             pace: remedy.pace,
             stops_nodes: remedy.stops_nodes,
-            irreversible: remedy.irreversible,
-            deletes_data: remedy.deletes_data,
+            loss: remedy.loss,
             config: None,
             file: None,
             commands: Vec::new(),
@@ -140,11 +138,10 @@ impl Action {
         self
     }
 
-    /// Marks the action as one that accepts this risk, so that no program takes it without a person.
-    pub(crate) fn accept(&mut self, waiver: Waiver) {
+    /// Marks the action as one that accepts a risk, so that no program takes it without a person.
+    pub(crate) fn accept(&mut self, loss: Loss) {
         self.when.get_or_insert(When::Approved);
-        self.irreversible |= Loss::of(waiver) >= Loss::Irreversible;
-        self.deletes_data |= Loss::of(waiver) == Loss::Data;
+        self.loss = self.loss.max(loss);
     }
 
     pub(crate) fn explained_by(self, explain: &'static str) -> Self {

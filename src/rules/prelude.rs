@@ -16,6 +16,7 @@ pub(crate) use crate::framework::check::{Check, Danger, Definition, Failure, che
 pub(crate) use crate::framework::condition::{Condition, applies};
 pub(crate) use crate::framework::config_change::{Assignments, ConfigChange};
 pub(crate) use crate::framework::excuse::Excuse;
+pub(crate) use crate::framework::loss::Loss;
 pub(crate) use crate::framework::manual_step::ManualStep;
 pub(crate) use crate::framework::notice::{Notice, Occasion, WarningText, warn};
 pub(crate) use crate::framework::question::Question;

@@ -6,6 +6,7 @@ use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::framework::caution::{Caution, Phrase};
 use crate::framework::check::Failure;
+use crate::framework::loss::Loss;
 use crate::framework::question::Question;
 use crate::probe::snapshot::Waiver;
 use crate::report::FindingStatus;
@@ -22,7 +23,7 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     }
     let mut action = Action::plain(&ACCEPT_RISK);
     for result in results.iter().filter(|it| it.closes_gate()) {
-        let Some(Offer { waivers, stake }) = single_flaws(result, view).or_else(|| whole_result(result)) else {
+        let Some(Offer { waivers, stake, loss }) = single_flaws(result, view).or_else(|| whole_result(result)) else {
             // No acceptance replaces an earlier step, or lifts a blocker without a risk, such as a finalized migration.
             let is_step_due = result.has_failed() && result.check.failure == Failure::StepDue;
             if is_step_due || result.finding.status == FindingStatus::Blocked {
@@ -35,10 +36,8 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
             &mut action.cautions,
             waivers.first().map(|it| warn_of(*it, stake, view)),
         );
-        for waiver in waivers {
-            action.accept(waiver);
-            question.accepted.insert(waiver);
-        }
+        action.accept(loss);
+        question.accepted.extend(waivers);
     }
     if view.proposal.file_of.is_some() {
         // A `Question` can't name the file, so the command that it prints would skip the checks of the file.
@@ -54,22 +53,27 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
 struct Offer {
     waivers: Vec<Waiver>,
     stake: &'static str,
+    loss: Loss,
 }
 
 fn whole_result(result: &CheckResult) -> Option<Offer> {
+    let risk = result.check.risk?;
     Some(Offer {
         waivers: vec![result.waiver()?],
-        stake: result.check.risk?.stake?,
+        stake: risk.stake?,
+        loss: risk.loss,
     })
 }
 
 fn single_flaws(result: &CheckResult, view: &ClusterView<'_>) -> Option<Offer> {
-    let flaws = result.check.single_flaws?;
+    let risk = result.check.risk?;
+    let (find_codes, stake) = risk.flaws?;
     let check = result.check.id;
-    let codes = (flaws.codes)(view, result.finding.subject, check);
+    let codes = find_codes(view, result.finding.subject, check);
     (!codes.is_empty()).then(|| Offer {
         waivers: codes.into_iter().map(|code| Waiver::Flaw { check, code }).collect(),
-        stake: whole_result(result).map_or(flaws.stake, |offer| offer.stake),
+        stake: whole_result(result).map_or(stake, |offer| offer.stake),
+        loss: risk.loss,
     })
 }
 

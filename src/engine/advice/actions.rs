@@ -97,15 +97,8 @@ fn restart_order(mut nodes: Vec<Subject>, view: &ClusterView<'_>) -> Vec<Subject
 
 /// Passes accepted risks on to the questions in the action. A precondition must not stay closed because of a risk that
 /// a person has accepted, or that its own action cures. The same applies to the question that was `asked`, if the
-/// advice refers to it again. A referral that accepts a further risk needs a person.
+/// advice refers to it again.
 pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &ClusterView<'_>) {
-    let offered = action
-        .refers_to
-        .as_ref()
-        .map_or_default(|it| &it.accepted - &to_pass_on(view));
-    for waiver in offered {
-        action.accept(waiver);
-    }
     let of_cautions = action
         .cautions
         .iter_mut()

@@ -126,6 +126,6 @@ fn towards_restart(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<Actio
 /// a step only for the stage in `after`, even if it has the check of another stage.
 fn is_step_out_of_order(check: &Check, after: Option<&Stage>) -> bool {
     check.failure == Failure::StepDue
-        && (check.remedy.stops_nodes || check.remedy.irreversible)
+        && (check.remedy.stops_nodes || check.remedy.loss.is_irreversible())
         && !after.is_some_and(|stage| stage.checks.iter().any(|other| other.id == check.id))
 }

@@ -46,5 +46,5 @@ pub(crate) fn await_step(pending: &CheckResult, view: &ClusterView<'_>) -> Actio
 
 /// A restart or an irreversible action that the plan has left out isn't safe now.
 fn is_withheld(action: &Action) -> bool {
-    action.stops_nodes || action.irreversible
+    action.stops_nodes || action.loss.is_irreversible()
 }

@@ -154,7 +154,7 @@ pub(crate) fn due_steps(results: &[CheckResult], view: &ClusterView<'_>) -> Vec<
             .map(|result| advise_driver_condition(result, view))
             .collect();
     }
-    match steps.iter().position(|action| action.irreversible) {
+    match steps.iter().position(|action| action.loss.is_irreversible()) {
         // The restarts that finalize the migration also remove the migration flags.
         Some(last) => vec![steps.swap_remove(last)],
         None => steps,

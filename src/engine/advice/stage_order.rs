@@ -111,7 +111,7 @@ pub(crate) fn provision_hint(view: &ClusterView<'_>) -> Action {
 
 /// Each restart requires an open gate. Any other action that can't be undone requires a healthy cluster.
 fn with_precondition(action: Action, stage: Option<&Stage>) -> Action {
-    if action.irreversible && !action.stops_nodes {
+    if action.loss.is_irreversible() && !action.stops_nodes {
         return Action {
             only_if: Some(Question::health()),
             ..action

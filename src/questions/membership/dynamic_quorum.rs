@@ -88,7 +88,11 @@ pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
 .start_excuses(Excuse::Doubt)
 .optional()
 .when(&BECOMES_DYNAMIC)
-.acceptable(Risk::in_remedy(Waiver::AddressAdvertised, Covers::Both));
+.acceptable(Risk::in_remedy(
+    Waiver::AddressAdvertised,
+    Loss::Reversible,
+    Covers::Both,
+));
 
 const UPGRADE_FIRST: Remedy = Remedy::new(
     "upgrade-for-dynamic-quorum",

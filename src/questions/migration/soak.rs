@@ -104,7 +104,7 @@ fn after_end(view: &ClusterView<'_>) -> Addendum {
         objections: Objection::of_notice(
             &ATTEMPT_NOT_CHECKED,
             status,
-            Waiver::SoakAttemptNotChecked,
+            (Waiver::SoakAttemptNotChecked, Loss::Irreversible),
             advice,
             view,
         ),

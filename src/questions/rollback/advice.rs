@@ -377,10 +377,7 @@ fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
     if !has_znode && !view.has_controllers() {
         return None;
     }
-    let mut action = Action {
-        deletes_data: true,
-        ..Action::plain(&REMOVE_CONTROLLERS)
-    };
+    let mut action = Action::plain(&REMOVE_CONTROLLERS.deletes_data());
     if has_znode {
         action.cautions.push(Caution::effect(
             "delete-migration-znode",

@@ -68,6 +68,7 @@ pub(super) const ROLLBACK_ALLOWED: Check = check(Definition {
 .never("Don't restart a broker in migration mode, because it would know no topic.")
 .acceptable(Risk::of_doubt(
     Waiver::RollbackAllowed,
+    Loss::Data,
     "Make sure that no controller has led without the migration flag, because ZooKeeper is outdated after that.",
 ));
 
@@ -96,6 +97,7 @@ pub(super) const CONTROLLERS_WORK: Check = check(Definition {
 .when(&KRAFT_BROKER_RUNS)
 .acceptable(Risk::of_both(
     Waiver::ControllersWork,
+    Loss::Data,
     "All KRaft brokers then restart at the same time, and all topics are unavailable until step 3 is done.",
 ));
 
@@ -155,6 +157,7 @@ pub(super) const NO_BROKER_HIDDEN: Check = BROKER_IS_BACK.when(&NOT_DOWN);
 
 const BROKER_IS_GONE: Risk = Risk::of_both(
     Waiver::BrokerAnswers(None),
+    Loss::Data,
     "Make sure that each broker that doesn't respond is stopped, and starts only with a file from this gate.",
 );
 
@@ -209,6 +212,7 @@ pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
 .never("Don't delete /controller while a controller is running, because the cluster would have two.")
 .acceptable(Risk::of_doubt(
     Waiver::ControllersStopped,
+    Loss::Irreversible,
     "Make sure that every controller is stopped or its host is off, and that it never starts again with its data.",
 ));
 
@@ -259,6 +263,7 @@ pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
 .when(&CONTROLLERS_WERE_IN_CHARGE)
 .acceptable(Risk::of_failure(
     Waiver::ControllersStoppedOnPurpose,
+    Loss::Reversible,
     LATER_CHANGES_LOST,
 ));
 
@@ -295,6 +300,7 @@ pub(super) const ZOOKEEPER_IS_QUIET: Check = check(Definition {
 })
 .acceptable(Risk::of_doubt(
     Waiver::ZookeeperIsQuiet,
+    Loss::Irreversible,
     "Read /migration twice by hand, 5 seconds apart. If it changes, a controller is still running.",
 ));
 

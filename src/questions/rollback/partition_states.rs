@@ -43,6 +43,7 @@ pub(super) const HAS_EPOCHS: Check = check(Definition {
 .never("Don't stop the controllers before that, because these partitions would refuse writes.")
 .acceptable(Risk::of_both(
     Waiver::ZookeeperHasEpochs,
+    Loss::Data,
     "These partitions can refuse writes until all their brokers have restarted. An outdated \
      replica can become the leader, which loses records.",
 ));
@@ -68,6 +69,7 @@ pub(super) const REPLICAS_CAUGHT_UP: Check = check(Definition {
 .never("Don't stop the controllers before that.")
 .acceptable(Risk::of_both(
     Waiver::ReplicasCaughtUp,
+    Loss::Data,
     "A partition that catches up while the controllers stop can refuse writes until its leader has restarted.",
 ));
 

@@ -283,7 +283,7 @@ fn advice_refers_to_gates_that_exist() {
 
 #[test]
 fn advice_names_its_risk() {
-    for Check { id, remedy, .. } in checks().filter(|check| check.remedy.deletes_data) {
+    for Check { id, remedy, .. } in checks().filter(|check| check.remedy.loss == Loss::Data) {
         assert!(
             remedy.advice.contains("{controllers}") && remedy.advice.contains("lost"),
             "{id}"

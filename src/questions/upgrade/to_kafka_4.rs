@@ -201,7 +201,11 @@ pub static UPGRADE_TO_4: Step = Step {
             ),
         })
         .start_excuses(Excuse::Doubt)
-        .acceptable(Risk::in_remedy(Waiver::SettingsConfirmed, Covers::Both)),
+        .acceptable(Risk::in_remedy(
+            Waiver::SettingsConfirmed,
+            Loss::Reversible,
+            Covers::Both,
+        )),
         check(Definition {
             id: "release-sound",
             scope: Cluster,
@@ -221,7 +225,11 @@ pub static UPGRADE_TO_4: Step = Step {
             ),
         })
         .start_excuses(Excuse::Doubt)
-        .acceptable(Risk::in_remedy(Waiver::ReleaseSound, Covers::Failure)),
+        .acceptable(Risk::in_remedy(
+            Waiver::ReleaseSound,
+            Loss::Irreversible,
+            Covers::Failure,
+        )),
         check(Definition {
             id: "java-supported",
             scope: Nodes,
@@ -243,7 +251,11 @@ pub static UPGRADE_TO_4: Step = Step {
         })
         .start_excuses(Excuse::Doubt)
         .optional()
-        .acceptable(Risk::in_remedy(Waiver::JavaSupported, Covers::Failure)),
+        .acceptable(Risk::in_remedy(
+            Waiver::JavaSupported,
+            Loss::Reversible,
+            Covers::Failure,
+        )),
     ],
     notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, DYNAMIC_SETTINGS_UNCONFIRMED],
     stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],

@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use crate::framework::caution::Caution;
+use crate::framework::loss::Loss;
 use crate::framework::question::{Question, QuestionKind};
 use crate::framework::tool_command::ToolCommand;
 use crate::render::advice::Wording;
@@ -24,8 +25,8 @@ pub(crate) fn action<'a>(action: &'a Action, wording: Wording<'a>) -> impl Seria
         when: action.when,
         pace: action.pace,
         one_at_a_time: action.pace.is_one_at_a_time(),
-        irreversible: action.irreversible,
-        deletes_data: action.deletes_data,
+        irreversible: action.loss.is_irreversible(),
+        deletes_data: action.loss == Loss::Data,
         config: &action.config,
         commands: tools.lines(&action.commands),
         tool_commands: tool_commands(&action.commands, tools),

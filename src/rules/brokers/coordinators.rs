@@ -30,6 +30,7 @@ pub(crate) const COORDINATORS_LOADED: Check = check(Definition {
 .when(&BROKER_ANSWERS)
 .acceptable(Risk::of_both(
     Waiver::CoordinatorsLoaded,
+    Loss::Reversible,
     "These consumers and transactions then stay interrupted for longer.",
 ));
 

@@ -137,7 +137,7 @@ pub(crate) const NEW_DISK_CHECKED: Check = check(Definition {
     measured(is_named && starts_with_unread_disk(view), None)
 }))
 .acceptable(Risk::of_failure(
-    Waiver::NewDiskChecked,
+    Waiver::NewDiskChecked, Loss::Data,
     "Make sure that each meta.properties of the broker has version=0 and broker.id.",
 ));
 

@@ -35,6 +35,7 @@ pub(crate) const ZOOKEEPER_WAS_READ: Check = check(Definition {
 .advises_on_doubt()
 .acceptable(Risk::of_doubt(
     Waiver::ZookeeperWasRead,
+    Loss::Data,
     "If an old tool such as CMAK has dropped the id of a topic, the migration empties that topic.",
 ));
 

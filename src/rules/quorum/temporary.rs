@@ -34,6 +34,7 @@ pub(crate) const METADATA_IS_DURABLE: Check = check(Definition {
 .advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::MetadataIsDurable,
+    Loss::Data,
     "That only suits a rehearsal, or a volume that is mounted there. Without the metadata, all topics are lost.",
 ));
 

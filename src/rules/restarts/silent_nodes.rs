@@ -24,6 +24,7 @@ pub(super) static SUCCESSOR_RESPONDS: Check = Check {
 .advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::BrokerAnswers(None),
+    Loss::Data,
     "Make sure that each broker in --accept is stopped or hangs, and that the broker that you restart isn't only \
      slow. Otherwise, its partitions lose a replica that works.",
 ));
@@ -35,6 +36,7 @@ pub(super) static LAST_REPLICA_RESPONDS: Check = Check {
 }
 .acceptable(Risk::of_both(
     Waiver::BrokerAnswers(None),
+    Loss::Data,
     "Make sure that the broker that you restart hangs, and isn't only slow. Otherwise, its restart takes \
      partitions offline.",
 ));
@@ -48,6 +50,7 @@ pub(super) static OTHER_VOTER_RESPONDS: Check = Check {
 .advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::ControllerAnswers(None),
+    Loss::Irreversible,
     "Make sure that each controller in --accept runs, and has controller.quorum.voters. Otherwise the \
      quorum can stay without a leader.",
 ));
@@ -61,6 +64,7 @@ pub(super) static LEADER_RESPONDS: Check = Check {
 .advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::ControllerAnswers(None),
+    Loss::Irreversible,
     "The other controllers might still follow this one. If they lag behind, the quorum can stay without a \
      leader until it is back.",
 ));
@@ -74,6 +78,7 @@ pub(super) static OWN_REPLICAS_SEEN: Check = Check {
 .advises_on_doubt()
 .acceptable(Risk::of_both(
     Waiver::ReplicasHaveTopicId,
+    Loss::Data,
     "If a replica of that broker has another id than its topic, it stays offline after the restart.",
 ));
 

@@ -118,6 +118,7 @@ pub(crate) const NO_AUTHORIZER_LOST: Check = Check {
 }
 .acceptable(Risk::of_failure(
     Waiver::BrokersHaveAuthorizer,
+    Loss::Irreversible,
     "Every user can read and write the partitions of each broker without an authorizer.",
 ));
 

@@ -1,7 +1,6 @@
 //! The checks and warnings about whether a node will work with the file in `--server-properties`.
 
 use crate::facts::assertion::Assertion;
-use crate::framework::risk::SingleFlaws;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
 use crate::rules::migration::formatted_disks::restore_old_format;
@@ -62,12 +61,9 @@ macro_rules! rule {
     }};
 }
 
-macro_rules! single_flaws {
-    ($find:path, $stake:expr) => {
-        SingleFlaws {
-            codes: |view, node, check| codes(view, node, check, $find),
-            stake: $stake,
-        }
+macro_rules! codes {
+    ($find:path) => {
+        |view, node, check| codes(view, node, check, $find)
     };
 }
 
@@ -126,8 +122,7 @@ const FITS_STEP: Check = check(Definition {
         WRITE_FILE
     )
 })
-.acceptable(Risk::of_doubt(Waiver::FileFitsStep, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(mode::flaws, FAILS));
+.acceptable(Risk::of_doubt(Waiver::FileFitsStep, Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(mode::flaws), FAILS));
 
 const DROPS_FLAG: Check = check(Definition {
     passed: "the file leaves no migration flag on a KRaft broker",
@@ -165,8 +160,7 @@ const IS_VALID: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable(Risk::of_doubt(Waiver::FileIsValid, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(validity::flaws, FAILS))
+.acceptable(Risk::of_doubt(Waiver::FileIsValid, Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(validity::flaws), FAILS))
 .unless(
     |view| has_only_doubts(view, validity::flaws),
     check_yourself("correct-file"),
@@ -184,11 +178,12 @@ const FITS_CLUSTER: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable(Risk::of_doubt(Waiver::FileFitsCluster, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(
-    cluster::flaws,
-    "If kraft-check is right, the node doesn't join, or behaves differently from the others."
-));
+.acceptable(
+    Risk::of_doubt(Waiver::FileFitsCluster, Loss::Reversible, MIGHT_FAIL).or_flaws(
+        codes!(cluster::flaws),
+        "If kraft-check is right, the node doesn't join, or behaves differently from the others.",
+    ),
+);
 
 pub(super) const DISK_FITS: Check = check(Definition {
     passed: "no log directory of {node} is known to be wrong",
@@ -205,8 +200,7 @@ pub(super) const DISK_FITS: Check = check(Definition {
     )
 })
 .never("Don't format a directory of a broker that has data elsewhere.")
-.acceptable(Risk::of_doubt(Waiver::DiskFits, WRONG_DISK))
-.acceptable_one_by_one(single_flaws!(disks::flaws, WRONG_DISK));
+.acceptable(Risk::of_doubt(Waiver::DiskFits, Loss::Data, WRONG_DISK).or_flaws(codes!(disks::flaws), WRONG_DISK));
 
 const WRONG_DISK: &str = "With a wrong directory, the node exits, or the cluster loses the records that no other \
     in-sync replica has.";
@@ -263,11 +257,14 @@ const FILE_READABLE: Check = check(Definition {
         ALLOW_READING
     )
 })
-.acceptable(Risk::of_doubt(
-    Waiver::FileReadable,
-    "Unless this file is only a copy, the node exits at its start.",
-))
-.acceptable_one_by_one(single_flaws!(host::unreadable_properties, FAILS));
+.acceptable(
+    Risk::of_doubt(
+        Waiver::FileReadable,
+        Loss::Reversible,
+        "Unless this file is only a copy, the node exits at its start.",
+    )
+    .or_flaws(codes!(host::unreadable_properties), FAILS),
+);
 
 const ALLOW_READING: Remedy = Remedy::new("allow-reading", "Let the user of Kafka read the file of {nodes}.");
 
@@ -289,8 +286,10 @@ const LISTENERS_OPEN: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable(Risk::of_doubt(Waiver::ListenersOpen, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(keystores::listener_flaws, FAILS))
+.acceptable(
+    Risk::of_doubt(Waiver::ListenersOpen, Loss::Reversible, MIGHT_FAIL)
+        .or_flaws(codes!(keystores::listener_flaws), FAILS),
+)
 .unless(
     |view| has_only_doubts(view, keystores::listener_flaws),
     check_yourself("correct-file"),
@@ -309,8 +308,7 @@ const LOGINS_WORK: Check = check(Definition {
         CORRECT_LOGIN
     )
 })
-.acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(host::refused, FAILS))
+.acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(host::refused), FAILS))
 .unless(
     |view| has_only_doubts(view, host::refused),
     check_yourself("correct-node-login"),
@@ -350,8 +348,7 @@ pub(crate) const HAS_LOGINS: Check = check(Definition {
     manual_steps: &[JAAS_FILE],
     ..file_check("node-has-logins", logins::MISSING_LOGINS.at_most(0), ADD_LOGIN)
 })
-.acceptable(Risk::of_doubt(Waiver::NodeHasLogins, MIGHT_FAIL))
-.acceptable_one_by_one(single_flaws!(logins::flaws, FAILS));
+.acceptable(Risk::of_doubt(Waiver::NodeHasLogins, Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(logins::flaws), FAILS));
 
 const ADD_LOGIN: Remedy = Remedy::new(
     "add-node-login",
@@ -372,11 +369,14 @@ const PLUG_INS_LOAD: Check = check(Definition {
         INSTALL_PLUG_IN
     )
 })
-.acceptable(Risk::of_doubt(
-    Waiver::PlugInsLoad,
-    "If the class is missing or doesn't support this mode, the node exits.",
-))
-.acceptable_one_by_one(single_flaws!(plug_ins::flaws, FAILS));
+.acceptable(
+    Risk::of_doubt(
+        Waiver::PlugInsLoad,
+        Loss::Reversible,
+        "If the class is missing or doesn't support this mode, the node exits.",
+    )
+    .or_flaws(codes!(plug_ins::flaws), FAILS),
+);
 
 const INSTALL_PLUG_IN: Remedy = Remedy::new(
     "install-plug-in",
@@ -397,8 +397,10 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable(Risk::of_both(Waiver::ClientsKeepAccess, CLIENTS_FAIL))
-.acceptable_one_by_one(single_flaws!(access::flaws, CLIENTS_FAIL));
+.acceptable(
+    Risk::of_both(Waiver::ClientsKeepAccess, Loss::Reversible, CLIENTS_FAIL)
+        .or_flaws(codes!(access::flaws), CLIENTS_FAIL),
+);
 
 const KEEPS_RECORDS: Check = check(Definition {
     passed: "the file of {node} isn't known to delete records",
@@ -413,9 +415,10 @@ const KEEPS_RECORDS: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable_one_by_one(single_flaws!(
-    records::flaws,
-    "Nothing brings back the records that Kafka then deletes."
+.acceptable(Risk::of_flaws(
+    Loss::Data,
+    codes!(records::flaws),
+    "Nothing brings back the records that Kafka then deletes.",
 ));
 
 const ADDS_NO_ACCESS: Check = check(Definition {
@@ -431,9 +434,10 @@ const ADDS_NO_ACCESS: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable_one_by_one(single_flaws!(
-    gains::flaws,
-    "Nothing takes back what these users then read or change."
+.acceptable(Risk::of_flaws(
+    Loss::Irreversible,
+    codes!(gains::flaws),
+    "Nothing takes back what these users then read or change.",
 ))
 .unless(
     |view| all_flaws(view, gains::flaws, |flaw| flaw.is_doubt),
@@ -460,9 +464,10 @@ pub(crate) const PEERS_REACHED: Check = check(Definition {
     )
 })
 .start_excuses(Excuse::Failure)
-.acceptable_one_by_one(single_flaws!(
-    host::unreached,
-    "Unless the node has another route than kraft-check, it doesn't join."
+.acceptable(Risk::of_flaws(
+    Loss::Reversible,
+    codes!(host::unreached),
+    "Unless the node has another route than kraft-check, it doesn't join.",
 ));
 
 const OPEN_CONNECTION: Remedy = Remedy::new(

@@ -9,10 +9,11 @@
 //! A dynamic setting replaces its line on both sides. A node that has never run has nothing to lose, and
 //! `controller-is-as-strict` judges new controllers before they take over.
 
+use crate::framework::loss::Loss;
 use crate::kafka::server_properties::settings::Settings;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::{Cure, Flaw};
-use crate::rules::settings::protections::{Stake, Weakening, weakenings};
+use crate::rules::settings::protections::{Weakening, weakenings};
 use crate::rules::settings::strictness::settings_of_brokers;
 
 pub(super) struct Comparison<'v, 'a> {
@@ -69,11 +70,11 @@ impl<'v, 'a> Comparison<'v, 'a> {
         !self.is_own && !self.after.mode().is_broker()
     }
 
-    pub(super) fn weakenings(&self, stake: Stake) -> Vec<Flaw> {
+    pub(super) fn weakenings(&self, loss: Loss) -> Vec<Flaw> {
         let is_same = |it: &Weakening<'_>| !it.is_proven() && self.file.is_new(it.after.name).is_ruled_out();
         let is_unneeded = |it: &Weakening<'_>| self.has_other_role() && it.after.is_default;
         weakenings(&self.before, &self.after)
-            .filter(|it| it.protection.stake == stake && !is_same(it) && !is_unneeded(it))
+            .filter(|it| it.protection.loss == loss && !is_same(it) && !is_unneeded(it))
             .map(|it| self.flaw(&it))
             .collect()
     }

@@ -8,7 +8,6 @@
 use strum::IntoStaticStr;
 
 use crate::facts::statements::is_service_confirmed;
-use crate::framework::risk::SingleFlaws;
 use crate::probe::snapshot::trial::RestartTarget;
 use crate::rules::manual_steps::NEW_CONFIGURATION;
 use crate::rules::prelude::*;
@@ -24,7 +23,7 @@ pub(crate) static CHECKS: [&Check; 4] = [&FILE_IN_USE, &ONLY_CHANGES_OF_STEP, &R
 /// All checks whose flaws a person can accept one by one.
 pub(crate) fn with_single_flaws() -> impl Iterator<Item = &'static Check> {
     let all = GROUPS.into_iter().flatten().chain(CHECKS);
-    all.filter(|check| check.single_flaws.is_some())
+    all.filter(|check| check.risk.is_some_and(|risk| risk.flaws.is_some()))
 }
 
 /// The checks that the flags of the question add.
@@ -65,11 +64,10 @@ static FILE_IN_USE: Check = check(Definition {
         "Correct the path of the properties file for the host of {nodes}, and ask again.",
     ),
 })
-.acceptable(Risk::of_both(Waiver::FileInUse, NO_EFFECT))
-.acceptable_one_by_one(SingleFlaws {
-    codes: |view, node, check| codes(view, node, check, |file| Vec::from_iter(other_file(file))),
-    stake: NO_EFFECT,
-});
+.acceptable(Risk::of_both(Waiver::FileInUse, Loss::Reversible, NO_EFFECT).or_flaws(
+    |view, node, check| codes(view, node, check, |file| Vec::from_iter(other_file(file))),
+    NO_EFFECT,
+));
 
 const NO_EFFECT: &str = "Unless the service uses this file at its next start, the restart has no effect.";
 
@@ -111,11 +109,10 @@ static ONLY_CHANGES_OF_STEP: Check = check(Definition {
         "Undo the changes that you don't want in the file of {nodes}, or in its template.",
     ),
 })
-.acceptable(Risk::of_both(Waiver::OnlyChangesOfStep, TAKE_EFFECT))
-.acceptable_one_by_one(SingleFlaws {
-    codes: |view, node, check| codes(view, node, check, other_changes),
-    stake: TAKE_EFFECT,
-});
+.acceptable(
+    Risk::of_both(Waiver::OnlyChangesOfStep, Loss::Reversible, TAKE_EFFECT)
+        .or_flaws(|view, node, check| codes(view, node, check, other_changes), TAKE_EFFECT),
+);
 
 const TAKE_EFFECT: &str = "All changes in the file take effect at the next start of the node.";
 

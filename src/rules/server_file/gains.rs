@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::facts::subject::join_first;
+use crate::framework::loss::Loss;
 use crate::kafka::endpoint::is_local;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ALLOW_EVERYONE, AUTHORIZER, LISTENERS, Listener, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
@@ -13,7 +14,6 @@ use crate::rules::server_file::NextFile;
 use crate::rules::server_file::comparison::{Comparison, judge};
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::same_effect::has_same_effect;
-use crate::rules::settings::protections::Stake;
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const SERVER_HANDLER: &str = "sasl.server.callback.handler.class";
@@ -39,7 +39,7 @@ const ADMISSION: [&str; 6] = [
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     judge(file, |comparison| {
         let mut flaws = rights(comparison);
-        flaws.extend(comparison.weakenings(Stake::Access));
+        flaws.extend(comparison.weakenings(Loss::Irreversible));
         if !comparison.has_other_role() {
             flaws.extend(new_logins(comparison.file));
             flaws.extend(listeners(comparison));

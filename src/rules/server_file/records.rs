@@ -1,15 +1,15 @@
 //! The records that Kafka would delete or hide with the next file. Each of these changes can be intended.
 
+use crate::framework::loss::Loss;
 use crate::kafka::server_properties::image::Image;
 use crate::kafka::server_properties::settings::LOG_DIRS;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::comparison::judge;
 use crate::rules::server_file::disks::{directories_for_image, relies_on_image};
 use crate::rules::server_file::flaw::Flaw;
-use crate::rules::settings::protections::Stake;
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let mut flaws = judge(file, |comparison| comparison.weakenings(Stake::Records));
+    let mut flaws = judge(file, |comparison| comparison.weakenings(Loss::Data));
     flaws.extend(directory_of_image(file));
     flaws
 }

@@ -44,6 +44,7 @@ pub(super) static REACHES_NODE: Check = check(Definition {
 })
 .acceptable(Risk::of_failure(
     Waiver::RestartReachesNode,
+    Loss::Reversible,
     "Unless the service stops this process in another way, the command restarts something else.",
 ));
 
@@ -106,6 +107,7 @@ pub(super) static STOPS_ONE_NODE: Check = check(Definition {
 })
 .acceptable(Risk::of_both(
     Waiver::RestartStopsOneNode,
+    Loss::Reversible,
     "If the command reaches the other server, that server stops at the same time, and might stay down.",
 ));
 

@@ -193,7 +193,11 @@ const KEPT: Check = check(Definition {
     .config(add_lines),
 })
 .start_excuses(Excuse::Doubt)
-.acceptable(Risk::in_remedy(Waiver::DynamicSettingsKept, Covers::Failure));
+.acceptable(Risk::in_remedy(
+    Waiver::DynamicSettingsKept,
+    Loss::Data,
+    Covers::Failure,
+));
 
 /// If the next file of one node is given, only that node counts.
 pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that the file needs", |view, node| {

@@ -9,14 +9,8 @@
 
 use std::fmt;
 
+use crate::framework::loss::Loss;
 use crate::kafka::server_properties::settings::{Mode, Settings, ZOOKEEPER_ACLS, items};
-
-/// What a weaker value puts at stake.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stake {
-    Records,
-    Access,
-}
 
 #[derive(Debug)]
 pub(crate) struct Protection {
@@ -29,7 +23,7 @@ pub(crate) struct Protection {
     weaker: Weaker,
     /// Whether a node in this mode applies the setting.
     applies: fn(Mode) -> bool,
-    pub(crate) stake: Stake,
+    pub(crate) loss: Loss,
     /// What a weaker value does, as a clause.
     pub(crate) effect: &'static str,
 }
@@ -50,7 +44,7 @@ const fn records(names: &'static [(&'static str, i64)], default: &'static str, e
         of_topic: None,
         weaker: Weaker::Lower,
         applies: Mode::is_broker,
-        stake: Stake::Records,
+        loss: Loss::Data,
         effect,
     }
 }
@@ -60,7 +54,7 @@ const fn access(names: &'static [(&'static str, i64)], default: &'static str, ef
     Protection {
         weaker: Weaker::Becomes(default),
         applies: |mode| mode != Mode::KraftBroker,
-        stake: Stake::Access,
+        loss: Loss::Irreversible,
         ..records(names, default, effect)
     }
 }

@@ -52,6 +52,7 @@ pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
 .never("Don't restart the active controller before that.")
 .acceptable(Risk::of_both(
     Waiver::ZookeeperHasTopicIds,
+    Loss::Data,
     "Such a topic stops working after the next election.",
 ));
 
@@ -225,6 +226,7 @@ pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
 .never("Don't delete these directories, because they can have the only copy of the records.")
 .acceptable(Risk::of_both(
     Waiver::ReplicasHaveTopicId,
+    Loss::Data,
     "Clients lose access to the records of such a replica, and the migration can delete them.",
 ));
 
@@ -443,7 +445,7 @@ pub(crate) const REPLICA_IDS_VISIBLE: Check = check(Definition {
 })
 .advises_on_doubt()
 .acceptable(Risk::of_doubt(
-    Waiver::ReplicasHaveTopicId,
+    Waiver::ReplicasHaveTopicId, Loss::Data,
     "If a replica has another id than its topic, the migration can delete its records.",
 ));
 
@@ -526,6 +528,7 @@ pub(crate) const ALL_IDS_COMPARED: Check = USER_SEES_ALL_TOPICS
     .when(&CONTROLLER_STOPS_OVER_HIDDEN_TOPICS)
     .acceptable(Risk::of_doubt(
         Waiver::ZookeeperHasTopicIds,
+        Loss::Data,
         "If a hidden topic has lost its id in ZooKeeper, it stops working after the next election.",
     ));
 

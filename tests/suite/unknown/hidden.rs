@@ -182,7 +182,7 @@ impl Answer {
         let mut dangerous = BTreeSet::new();
         for action in report.actions.iter().filter(|action| !needs_health(action)) {
             // An offer to accept a risk changes nothing. Its fields describe the step that it would open.
-            let is_final = (action.deletes_data || action.irreversible) && action.id != "accept-risk";
+            let is_final = action.loss.is_irreversible() && action.id != "accept-risk";
             if is_final || action.commands.iter().any(writes) {
                 dangerous.insert(action.id);
             }

@@ -1,6 +1,7 @@
 //! Properties of every recording: missing responses never complete a stage, and node order doesn't matter. All formats
 //! agree, and damaged recordings cause no panic.
 
+use kraft_check::framework::loss::Loss;
 use kraft_check::kafka::ErrorKind;
 use kraft_check::probe::snapshot::{Error, NodeKind, Response, Snapshot, recording};
 use kraft_check::questions::migration::complete::evaluate;
@@ -233,7 +234,7 @@ fn problems_advise_deleting_data_only_if_an_action_does() {
                 .map(|stage| evaluate(stage, snapshot))
                 .chain([status(snapshot, None)])
             {
-                let deletes = report.actions.iter().any(|action| action.deletes_data);
+                let deletes = report.actions.iter().any(|action| action.loss == Loss::Data);
                 let fixes = report.problems.iter().map(|problem| fix_text(problem, &report));
                 let deleting: Vec<String> = fixes
                     .filter(|fix| fix.contains("delete the controllers' data"))

@@ -219,7 +219,7 @@ impl World {
                 .with(|cluster| cluster.quorum.controllers.values().all(|it| it.flag));
             let is_migrated = mode(Mode::Kraft) && has_flags;
             let action = match action {
-                Some(action) if action.irreversible && action.id == "finalize" && is_migrated => {
+                Some(action) if action.loss.is_irreversible() && action.id == "finalize" && is_migrated => {
                     return Outcome::ReadyToFinalize;
                 }
                 // The operator went back on purpose, and stopped the controllers.
@@ -228,7 +228,9 @@ impl World {
                     continue;
                 }
                 Some(action) if way == Way::Back && WAY_BACK.contains(&action.id) => action,
-                Some(action) if action.irreversible || action.deletes_data => return Outcome::Person(action.id),
+                Some(action) if action.loss.is_irreversible() => {
+                    return Outcome::Person(action.id);
+                }
                 Some(action) if !is_pause(&action) && self.is_allowed(&action).await => action,
                 Some(action) if is_migrated && report.verdict == Verdict::Complete && action.id == "finalize" => {
                     return Outcome::ReadyToFinalize;

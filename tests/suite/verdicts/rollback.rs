@@ -112,11 +112,11 @@ async fn znodes_are_deleted_only_if_every_controller_is_stopped() {
         rollback(None, &stopped)
             .actions
             .iter()
-            .all(|action| !action.irreversible && action.commands.is_empty())
+            .all(|action| !action.loss.is_irreversible() && action.commands.is_empty())
     );
     stopped.expected.controllers_stopped = true;
     let report = rollback(None, &stopped);
-    assert!(report.actions[0].irreversible);
+    assert!(report.actions[0].loss.is_irreversible());
     assert_eq!(
         (report.verdict_word(), next(&report)),
         ("open", Some("delete-znodes")),

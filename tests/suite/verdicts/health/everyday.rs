@@ -304,7 +304,8 @@ async fn brokers_start_after_a_power_failure_before_the_migration() {
 async fn the_last_step_of_an_upgrade_follows_a_soak_period() {
     let report = upgrade(None, None, &snapshot("kafka-4-installed", &[]).await);
     assert!(
-        report.actions[0].irreversible && report.actions[0].text().starts_with("Once the new release has soaked"),
+        report.actions[0].loss.is_irreversible()
+            && report.actions[0].text().starts_with("Once the new release has soaked"),
         "{report:?}"
     );
 }

@@ -147,10 +147,7 @@ async fn unfinished_migration_comes_first() {
             report.summary
         );
         assert!(
-            report
-                .actions
-                .iter()
-                .all(|action| !action.irreversible && !action.deletes_data),
+            report.actions.iter().all(|action| !action.loss.is_irreversible()),
             "{phase}"
         );
     }
@@ -576,7 +573,7 @@ async fn upgrade_is_finalized_once_all_nodes_run_the_new_release() {
         "{}",
         report.summary
     );
-    assert!(report.actions[0].irreversible);
+    assert!(report.actions[0].loss.is_irreversible());
     assert!(mentions_old_clients(&report));
     snapshot.expected.accepted.insert(Waiver::OldClients);
     assert!(!mentions_old_clients(&finalize(&snapshot)));
@@ -687,7 +684,7 @@ async fn controllers_advertise_the_address_that_the_others_know() {
     );
     let action = &report.actions[0];
     assert_eq!(
-        (&*action.nodes, action.irreversible),
+        (&*action.nodes, action.loss.is_irreversible()),
         (&[Subject::Controller(3002)][..], false)
     );
     let address = action
