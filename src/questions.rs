@@ -19,6 +19,8 @@ mod unattended_start;
 pub mod upgrade;
 pub mod wait;
 
+use std::collections::BTreeSet;
+
 use crate::engine::addendum::Addendum;
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Arguments, Gate, GateQuery};
@@ -26,7 +28,7 @@ use crate::engine::gate_answer::answer;
 use crate::framework::check::{Check, unique};
 use crate::framework::notice::{self, Notice};
 use crate::framework::step::{Stage, Step};
-use crate::probe::snapshot::Snapshot;
+use crate::probe::snapshot::{Snapshot, Waiver};
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::health::node::NODE_CHECKS;
 use crate::questions::health::restarted::RESTARTED_CHECKS;
@@ -85,6 +87,27 @@ pub fn every_stage() -> impl Iterator<Item = &'static Stage> {
 
 /// Every check of a stage, of health and of a gate, once. A check that has the id of a guard is left out.
 pub fn every_check() -> Vec<&'static Check> {
+    unique(every_variant().filter(|check| GUARDS.iter().all(|guard| guard.id != check.id)))
+}
+
+/// The values of `--accept` that name no node and no flaw.
+pub fn every_waiver() -> impl Iterator<Item = Waiver> {
+    /// These belong to an objection, or only state a fact.
+    const WITHOUT_CHECK: [&str; 7] = [
+        "broker-has-session",
+        "directories-moved",
+        "may-restart",
+        "metadata-lost",
+        "old-clients",
+        "restart-anyway",
+        "soak-attempt-not-checked",
+    ];
+    let of_checks = every_variant().filter_map(Check::waiver);
+    BTreeSet::from_iter(of_checks.chain(WITHOUT_CHECK.map(Waiver::Id))).into_iter()
+}
+
+/// Several lists can have a check with the same id, each with its own condition and risk.
+pub(crate) fn every_variant() -> impl Iterator<Item = &'static Check> {
     let of_stages = STAGES
         .iter()
         .flat_map(|stage| stage.checks)
@@ -109,15 +132,14 @@ pub fn every_check() -> Vec<&'static Check> {
         .into_iter()
         .chain(START_CHECKS)
         .chain(server_file::GROUPS.into_iter().flatten());
-    let all = of_stages
+    of_stages
         .chain(NODE_CHECKS)
         .chain(RESTARTED_CHECKS)
         .chain(of_steps)
         .chain(before_stops)
         .chain(others)
         .chain(delivery::CHECKS)
-        .chain(lasting_checks());
-    unique(all.filter(|check| GUARDS.iter().all(|guard| guard.id != check.id)))
+        .chain(lasting_checks())
 }
 
 /// Every notice, once.

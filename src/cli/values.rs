@@ -9,15 +9,14 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use strum::IntoEnumIterator;
-
 use crate::facts::subject::{Member, Subject};
+use crate::framework::check::Check;
 use crate::kafka::TargetRelease;
 use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
 use crate::probe::snapshot::{Endpoint, FlawCode, Gauge, MetricName, NodeId, Waiver};
 use crate::probe::{Address, ConnectString};
-use crate::rules::server_file::delivery::with_single_flaws;
+use crate::questions::{every_variant, every_waiver};
 use crate::text::time::parse_duration;
 
 /// A program and its arguments.
@@ -191,8 +190,9 @@ pub(crate) fn gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {
 /// Parses `ID`, `ID:NODE` for a waiver that can name a node, or `ID:CODE` for one flaw of a file.
 pub fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
     let (id, node) = text.split_once(':').map_or((text, None), |(id, node)| (id, Some(node)));
-    let whole = Waiver::iter().find(|waiver| waiver.id() == id);
-    if let Some(check) = with_single_flaws().find(|check| check.id == id)
+    let whole = every_waiver().find(|waiver| waiver.id() == id);
+    let has_flaws = |check: &&Check| check.risk.is_some_and(|risk| risk.flaws.is_some());
+    if let Some(check) = every_variant().filter(has_flaws).find(|check| check.id == id)
         && (node.is_some() || whole.is_none())
     {
         let code = node.and_then(FlawCode::parse).ok_or_else(|| {
@@ -203,7 +203,7 @@ pub fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
         return Ok(Waiver::Flaw { check: check.id, code });
     }
     let Some(waiver) = whole else {
-        let ids: Vec<&str> = Waiver::iter().map(Waiver::id).collect();
+        let ids: Vec<&str> = every_waiver().map(Waiver::id).collect();
         return Err(InvalidValue(format!(
             "'{text}' can't be waived. Only these can: {}",
             ids.join(", ")

@@ -103,10 +103,11 @@ impl Objection {
     pub(crate) fn of_notice(
         notice: &Notice,
         status: FindingStatus,
-        (waiver, loss): (Waiver, Loss),
+        loss: Loss,
         advice: &'static str,
         view: &ClusterView<'_>,
     ) -> Vec<Self> {
+        let waiver = Waiver::Id(notice.id);
         // A `Question` can't name the snapshots and files of the command, so the action prints no command.
         let mut action = Action {
             refers_to: None,

@@ -80,8 +80,8 @@ fn waiver(check: &Check, status: FindingStatus, subject: Subject) -> Option<Waiv
         FindingStatus::Unknown => Covers::Failure,
         FindingStatus::Skipped | FindingStatus::Pass => return None,
     };
-    let risk = check.risk.filter(|risk| risk.covers != Some(uncovered))?;
-    Some(risk.waiver?.of_node(subject.id()))
+    let waiver = check.waiver()?.of_node(subject.id());
+    (check.risk?.covers != Some(uncovered)).then_some(waiver)
 }
 
 pub(crate) fn evaluate_scope(check: &'static Check, view: &ClusterView<'_>) -> Vec<CheckResult> {

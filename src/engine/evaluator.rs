@@ -112,7 +112,7 @@ pub(crate) fn is_same(one: &Check, other: &Check) -> bool {
             check.when.map(std::ptr::from_ref),
             check.is_optional,
             check.failure,
-            check.risk.map(|risk| risk.waiver),
+            check.waiver(),
         )
     };
     variant(one) == variant(other)

@@ -14,7 +14,11 @@ impl Accepted {
     pub(crate) fn of(declared: &Expected) -> Self {
         let mut waivers = declared.accepted.clone();
         // A person who has stopped the controllers also knows about one whose host is off.
-        waivers.extend(declared.controllers_stopped.then_some(Waiver::ControllersStopped));
+        waivers.extend(
+            declared
+                .controllers_stopped
+                .then_some(Waiver::Id("controllers-stopped")),
+        );
         Self {
             waivers,
             own_restarts: declared.own_restarts.clone(),

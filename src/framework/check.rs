@@ -14,7 +14,7 @@ use crate::framework::risk::Risk;
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
-use crate::probe::snapshot::NodeId;
+use crate::probe::snapshot::{NodeId, Waiver};
 
 /// What every check must state. [`check`] turns it into a [`Check`], whose methods add the optional parts.
 ///
@@ -253,6 +253,12 @@ impl Check {
             Failure::StepDue => None,
             Failure::Problem(severity) | Failure::UnlessOutage(severity) | Failure::Blocker(severity) => Some(severity),
         }
+    }
+
+    /// The acceptance for a whole result of this check.
+    pub fn waiver(&self) -> Option<Waiver> {
+        let risk = self.risk.filter(|risk| risk.covers.is_some())?;
+        Some(risk.shared.unwrap_or(Waiver::Id(self.id)))
     }
 
     pub fn blocks(&self) -> bool {

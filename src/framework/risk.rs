@@ -7,7 +7,8 @@ use crate::probe::snapshot::{FlawCode, Waiver};
 
 #[derive(Debug, Clone, Copy)]
 pub struct Risk {
-    pub waiver: Option<Waiver>,
+    /// `None` if the acceptance has the id of its check.
+    pub shared: Option<Waiver>,
     /// Marks the action that offers the acceptance.
     pub loss: Loss,
     /// `None` if a person can only accept single flaws.
@@ -32,9 +33,9 @@ pub enum Covers {
 }
 
 impl Risk {
-    const fn new(waiver: Option<Waiver>, loss: Loss, covers: Option<Covers>, stake: Option<&'static str>) -> Self {
+    const fn new(loss: Loss, covers: Option<Covers>, stake: Option<&'static str>) -> Self {
         Self {
-            waiver,
+            shared: None,
             loss,
             covers,
             stake,
@@ -42,24 +43,32 @@ impl Risk {
         }
     }
 
-    pub(crate) const fn in_remedy(waiver: Waiver, loss: Loss, covers: Covers) -> Self {
-        Self::new(Some(waiver), loss, Some(covers), None)
+    pub(crate) const fn in_remedy(loss: Loss, covers: Covers) -> Self {
+        Self::new(loss, Some(covers), None)
     }
 
-    pub(crate) const fn of_failure(waiver: Waiver, loss: Loss, stake: &'static str) -> Self {
-        Self::new(Some(waiver), loss, Some(Covers::Failure), Some(stake))
+    pub(crate) const fn of_failure(loss: Loss, stake: &'static str) -> Self {
+        Self::new(loss, Some(Covers::Failure), Some(stake))
     }
 
-    pub(crate) const fn of_doubt(waiver: Waiver, loss: Loss, stake: &'static str) -> Self {
-        Self::new(Some(waiver), loss, Some(Covers::Doubt), Some(stake))
+    pub(crate) const fn of_doubt(loss: Loss, stake: &'static str) -> Self {
+        Self::new(loss, Some(Covers::Doubt), Some(stake))
     }
 
-    pub(crate) const fn of_both(waiver: Waiver, loss: Loss, stake: &'static str) -> Self {
-        Self::new(Some(waiver), loss, Some(Covers::Both), Some(stake))
+    pub(crate) const fn of_both(loss: Loss, stake: &'static str) -> Self {
+        Self::new(loss, Some(Covers::Both), Some(stake))
     }
 
     pub(crate) const fn of_flaws(loss: Loss, codes: FindCodes, stake: &'static str) -> Self {
-        Self::new(None, loss, None, None).or_flaws(codes, stake)
+        Self::new(loss, None, None).or_flaws(codes, stake)
+    }
+
+    /// Shares the acceptance of another check, because a person decides about both at once.
+    pub(crate) const fn under(self, waiver: Waiver) -> Self {
+        Self {
+            shared: Some(waiver),
+            ..self
+        }
     }
 
     /// Also lets a person accept each flaw with its code, which leaves the rest of the check in force.

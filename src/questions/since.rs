@@ -44,8 +44,7 @@ pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Addendum {
         let advice = "If you have restored the controllers from a backup on purpose, repeat this command with --accept \
             {ids}. A broker that starts deletes or hides the replicas that the controllers don't know.";
         let status = FindingStatus::Blocked;
-        addendum.objections =
-            Objection::of_notice(&METADATA_LOST, status, (Waiver::MetadataLost, Loss::Data), advice, view);
+        addendum.objections = Objection::of_notice(&METADATA_LOST, status, Loss::Data, advice, view);
     }
     addendum
 }

@@ -400,7 +400,7 @@ fn of_check(check: &'static Check) -> Article {
     if check.is_optional {
         meaning.push_str(" If the value is unknown, the check is skipped.");
     }
-    if let Some(waiver) = check.risk.and_then(|risk| risk.waiver) {
+    if let Some(waiver) = check.waiver() {
         meaning.extend([" A person can waive it with --accept ", waiver.id(), "."]);
     }
     if check.risk.is_some_and(|risk| risk.flaws.is_some()) {

@@ -4,6 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kraft_check::probe::snapshot::Waiver;
+use kraft_check::questions::every_waiver;
+
 /// From top to bottom, as in docs/developers/architecture.md.
 const FOLDERS: &[&str] = &[
     "commands",
@@ -256,6 +259,19 @@ fn every_requirement_in_a_text_has_its_check() {
     }
     assert!(named.len() > 10, "{named:?}");
     assert_eq!(&named - &checks, BTreeSet::new());
+}
+
+#[test]
+fn every_acceptance_that_the_code_names_exists() {
+    let known: BTreeSet<&str> = every_waiver().map(Waiver::id).collect();
+    let sources = [sources("src"), sources("tests/suite")].concat();
+    let calls = sources
+        .iter()
+        .flat_map(|(_, text)| text.split(concat!("Waiver:", ":Id(")).skip(1));
+    let arguments = calls.filter_map(|rest| Some(rest.split_once(')')?.0).filter(|it| it.trim().starts_with('"')));
+    let named: BTreeSet<&str> = arguments.flat_map(|it| it.split('"').skip(1).step_by(2)).collect();
+    assert!(named.len() > 10, "{named:?}");
+    assert_eq!(&named - &known, BTreeSet::new());
 }
 
 /// `Truth` makes a rule choose between "proven" and "possible".

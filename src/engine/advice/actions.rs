@@ -122,11 +122,9 @@ pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &Clus
 fn is_lasting(waiver: Waiver, view: &ClusterView<'_>) -> bool {
     match waiver {
         // The risk of a restart is accepted for one broker at a time.
-        Waiver::RestartAnyway
-        | Waiver::ProcessSettled
-        | Waiver::ProcessEnded
-        | Waiver::FollowersConnect
-        | Waiver::StuckLeaderHandsOver => false,
+        Waiver::Id(
+            "restart-anyway" | "process-settled" | "process-ended" | "followers-connect" | "stuck-leader-hands-over",
+        ) => false,
         // Once the missing brokers are back, this waiver would only hide the next broker that restarts.
         Waiver::BrokerAnswers(None) => view.known_brokers.iter().any(|id| view.broker(*id).is_err()),
         Waiver::BrokerAnswers(Some(id)) => view.broker(id).is_err(),

@@ -88,11 +88,7 @@ pub(crate) const ADDRESS_ADVERTISED: Check = check(Definition {
 .start_excuses(Excuse::Doubt)
 .optional()
 .when(&BECOMES_DYNAMIC)
-.acceptable(Risk::in_remedy(
-    Waiver::AddressAdvertised,
-    Loss::Reversible,
-    Covers::Both,
-));
+.acceptable(Risk::in_remedy(Loss::Reversible, Covers::Both));
 
 const UPGRADE_FIRST: Remedy = Remedy::new(
     "upgrade-for-dynamic-quorum",

@@ -47,7 +47,7 @@ pub(crate) const RELEASE_KEEPS_ALL: Check = check(Definition {
 })
 .start_excuses(Excuse::Doubt)
 .advises_on_doubt()
-.acceptable(Risk::in_remedy(Waiver::ReleaseKeepsMetadata, Loss::Data, Covers::Both));
+.acceptable(Risk::in_remedy(Loss::Data, Covers::Both));
 
 pub(crate) const PROTOCOL_IS_NEW_ENOUGH: Check = check(Definition {
     id: "protocol-allows-migration",

@@ -101,13 +101,7 @@ fn after_end(view: &ClusterView<'_>) -> Addendum {
         Otherwise, delete the snapshot, and save a new one, because finalizing can't be undone.";
     let status = FindingStatus::Unknown;
     Addendum {
-        objections: Objection::of_notice(
-            &ATTEMPT_NOT_CHECKED,
-            status,
-            (Waiver::SoakAttemptNotChecked, Loss::Irreversible),
-            advice,
-            view,
-        ),
+        objections: Objection::of_notice(&ATTEMPT_NOT_CHECKED, status, Loss::Irreversible, advice, view),
         soak: Some(SoakState::Over),
         warnings: find_warnings([&ATTEMPT_NOT_CHECKED], Occasion::default(), view),
         ..Addendum::default()

@@ -208,7 +208,7 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
     let about_next = Question::gate(NAME).about(&[next]);
     if wait.nodes.contains(&next) {
         let question = Question {
-            accepted: [Waiver::RestartAnyway].into(),
+            accepted: [Waiver::Id("restart-anyway")].into(),
             ..about_next
         };
         let mut anyway = Action::new(&RESTART_ANYWAY, &[next], query.view());

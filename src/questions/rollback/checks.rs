@@ -67,7 +67,6 @@ pub(super) const ROLLBACK_ALLOWED: Check = check(Definition {
 })
 .never("Don't restart a broker in migration mode, because it would know no topic.")
 .acceptable(Risk::of_doubt(
-    Waiver::RollbackAllowed,
     Loss::Data,
     "Make sure that no controller has led without the migration flag, because ZooKeeper is outdated after that.",
 ));
@@ -96,7 +95,6 @@ pub(super) const CONTROLLERS_WORK: Check = check(Definition {
 .unless(must_give_up_controllers, SAVE_CHANGES)
 .when(&KRAFT_BROKER_RUNS)
 .acceptable(Risk::of_both(
-    Waiver::ControllersWork,
     Loss::Data,
     "All KRaft brokers then restart at the same time, and all topics are unavailable until step 3 is done.",
 ));
@@ -156,10 +154,10 @@ pub(super) const BROKER_IS_BACK: Check = Check {
 pub(super) const NO_BROKER_HIDDEN: Check = BROKER_IS_BACK.when(&NOT_DOWN);
 
 const BROKER_IS_GONE: Risk = Risk::of_both(
-    Waiver::BrokerAnswers(None),
     Loss::Data,
     "Make sure that each broker that doesn't respond is stopped, and starts only with a file from this gate.",
-);
+)
+.under(Waiver::BrokerAnswers(None));
 
 /// While a broker is the active controller, the stop of the KRaft controllers changes nothing in ZooKeeper.
 pub(super) static STOP_ENDS_CONTROL: Condition = applies("unless a broker is the active controller", |view, _| {
@@ -211,7 +209,6 @@ pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
 })
 .never("Don't delete /controller while a controller is running, because the cluster would have two.")
 .acceptable(Risk::of_doubt(
-    Waiver::ControllersStopped,
     Loss::Irreversible,
     "Make sure that every controller is stopped or its host is off, and that it never starts again with its data.",
 ));
@@ -261,11 +258,7 @@ pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
 })
 .never("Don't delete /controller or /migration after a failure of the controllers.")
 .when(&CONTROLLERS_WERE_IN_CHARGE)
-.acceptable(Risk::of_failure(
-    Waiver::ControllersStoppedOnPurpose,
-    Loss::Reversible,
-    LATER_CHANGES_LOST,
-));
+.acceptable(Risk::of_failure(Loss::Reversible, LATER_CHANGES_LOST));
 
 fn confirm_stop() -> Caution {
     let template = "If you stopped them after this gate said so, run {question}, which prints the commands.";
@@ -299,7 +292,6 @@ pub(super) const ZOOKEEPER_IS_QUIET: Check = check(Definition {
     ),
 })
 .acceptable(Risk::of_doubt(
-    Waiver::ZookeeperIsQuiet,
     Loss::Irreversible,
     "Read /migration twice by hand, 5 seconds apart. If it changes, a controller is still running.",
 ));

@@ -40,11 +40,7 @@ pub(super) const ZOOKEEPER_COMPARED: Check = check(Definition {
     .refers_to(|_| Question::status()),
 })
 .when(&CHANGES_AT_STAKE)
-.acceptable(Risk::of_doubt(
-    Waiver::ZookeeperCompared,
-    Loss::Data,
-    LATER_CHANGES_LOST,
-));
+.acceptable(Risk::of_doubt(Loss::Data, LATER_CHANGES_LOST));
 
 /// Replaces every repair that needs the controllers, once they must not take over again.
 pub(super) const SAVE_CHANGES: Remedy = Remedy::new(
@@ -72,11 +68,7 @@ pub(super) const CAN_STORE: Check = Check {
 }
 .unless(must_give_up_controllers, SAVE_CHANGES)
 .when(&ANY_COMPARISON)
-.acceptable(Risk::of_failure(
-    Waiver::ZookeeperCanStore,
-    Loss::Data,
-    "What ZooKeeper can't store is lost.",
-));
+.acceptable(Risk::of_failure(Loss::Data, "What ZooKeeper can't store is lost."));
 
 pub(super) const HAS_PARTITIONS: Check = Check {
     failure: BLOCKS,
@@ -84,7 +76,6 @@ pub(super) const HAS_PARTITIONS: Check = Check {
 }
 .when(&COMPARED)
 .acceptable(Risk::of_failure(
-    Waiver::ZookeeperHasPartitions,
     Loss::Data,
     "Partitions without a znode can lose their records.",
 ));
@@ -98,11 +89,7 @@ pub(super) const DUAL_WRITE_CONTINUES: Check = Check {
 .unless(must_give_up_controllers, SAVE_CHANGES)
 .when(&COMPARED)
 .optional()
-.acceptable(Risk::of_failure(
-    Waiver::ZookeeperGetsChanges,
-    Loss::Data,
-    LATER_CHANGES_LOST,
-));
+.acceptable(Risk::of_failure(Loss::Data, LATER_CHANGES_LOST));
 
 pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     id: "zookeeper-has-changes",
@@ -126,7 +113,6 @@ pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
     .unless(must_give_up_controllers, SAVE_CHANGES)
     .when(&CONTENT_COMPARED)
     .acceptable(Risk::of_failure(
-        Waiver::ZookeeperHasContent,
         Loss::Data,
         "Everything that the comparison lists as missing or different in ZooKeeper is lost.",
     ));
@@ -158,7 +144,6 @@ pub(super) const HAS_TOPICS: Check = check(Definition {
 })
 .when(&TOPICS_COMPARED)
 .acceptable(Risk::of_failure(
-    Waiver::ZookeeperHasTopics,
     Loss::Data,
     "The topics that the comparison lists as missing in ZooKeeper are lost.",
 ));
@@ -186,13 +171,11 @@ pub(super) const KNOWS_REPLICAS: Check = check(Definition {
 })
 .when(&ZOOKEEPER_MAY_BE_BEHIND)
 .acceptable(Risk::of_both(
-    Waiver::ZookeeperKnowsReplicas,
     Loss::Data,
     "These partitions can lose the records that were acknowledged after {since}.",
 ));
 
 pub(super) const NOTHING_IS_REASSIGNED: Check = NO_REASSIGNMENT.when(&COMPARED).acceptable(Risk::of_both(
-    Waiver::NoReassignment,
     Loss::Data,
     "A reassignment doesn't continue on ZooKeeper, so its partitions keep the old and the new replicas.",
 ));

@@ -42,7 +42,6 @@ pub(super) const HAS_EPOCHS: Check = check(Definition {
 .when(&STATES_COMPARED)
 .never("Don't stop the controllers before that, because these partitions would refuse writes.")
 .acceptable(Risk::of_both(
-    Waiver::ZookeeperHasEpochs,
     Loss::Data,
     "These partitions can refuse writes until all their brokers have restarted. An outdated \
      replica can become the leader, which loses records.",
@@ -68,7 +67,6 @@ pub(super) const REPLICAS_CAUGHT_UP: Check = check(Definition {
 .when(&STATES_CAN_CHANGE)
 .never("Don't stop the controllers before that.")
 .acceptable(Risk::of_both(
-    Waiver::ReplicasCaughtUp,
     Loss::Data,
     "A partition that catches up while the controllers stop can refuse writes until its leader has restarted.",
 ));

@@ -31,7 +31,7 @@ pub(crate) fn old_clients(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
         .then(|| objection(&clients))
         .flatten()
         .map(|objection| Objection {
-            waiver: Some(Waiver::OldClients),
+            waiver: Some(Waiver::Id("old-clients")),
             ..objection
         });
     let warning = match clients.answer() {

@@ -201,11 +201,7 @@ pub static UPGRADE_TO_4: Step = Step {
             ),
         })
         .start_excuses(Excuse::Doubt)
-        .acceptable(Risk::in_remedy(
-            Waiver::SettingsConfirmed,
-            Loss::Reversible,
-            Covers::Both,
-        )),
+        .acceptable(Risk::in_remedy(Loss::Reversible, Covers::Both)),
         check(Definition {
             id: "release-sound",
             scope: Cluster,
@@ -225,11 +221,7 @@ pub static UPGRADE_TO_4: Step = Step {
             ),
         })
         .start_excuses(Excuse::Doubt)
-        .acceptable(Risk::in_remedy(
-            Waiver::ReleaseSound,
-            Loss::Irreversible,
-            Covers::Failure,
-        )),
+        .acceptable(Risk::in_remedy(Loss::Irreversible, Covers::Failure)),
         check(Definition {
             id: "java-supported",
             scope: Nodes,
@@ -251,11 +243,7 @@ pub static UPGRADE_TO_4: Step = Step {
         })
         .start_excuses(Excuse::Doubt)
         .optional()
-        .acceptable(Risk::in_remedy(
-            Waiver::JavaSupported,
-            Loss::Reversible,
-            Covers::Failure,
-        )),
+        .acceptable(Risk::in_remedy(Loss::Reversible, Covers::Failure)),
     ],
     notices: &[UPGRADES_LIMITED, METRICS_LOST, PLUGINS, DYNAMIC_SETTINGS_UNCONFIRMED],
     stop_checks: &[CLUSTER_COPES, NODE_CAN_RESTART],

@@ -29,7 +29,6 @@ pub(crate) const COORDINATORS_LOADED: Check = check(Definition {
 .optional()
 .when(&BROKER_ANSWERS)
 .acceptable(Risk::of_both(
-    Waiver::CoordinatorsLoaded,
     Loss::Reversible,
     "These consumers and transactions then stay interrupted for longer.",
 ));

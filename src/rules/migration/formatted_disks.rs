@@ -136,8 +136,7 @@ pub(crate) const NEW_DISK_CHECKED: Check = check(Definition {
     let is_named = !stop.is_in_turn() && stop.restarts(broker_id(node)?);
     measured(is_named && starts_with_unread_disk(view), None)
 }))
-.acceptable(Risk::of_failure(
-    Waiver::NewDiskChecked, Loss::Data,
+.acceptable(Risk::of_failure(Loss::Data,
     "Make sure that each meta.properties of the broker has version=0 and broker.id.",
 ));
 

@@ -66,8 +66,6 @@ pub(crate) const ACCEPT_RISK: Remedy = Remedy::new(
 .refers_to(|_| Question::gate("rollback"));
 
 /// One acceptance covers the file of a KRaft broker and the running broker, so that the migration can end with it.
-pub(crate) const KEPT_FLAG: Risk = Risk::of_failure(
-    Waiver::BrokerFlagOff,
-    Loss::Reversible,
+pub(crate) const KEPT_FLAG: Risk = Risk::of_failure(Loss::Reversible,
     "With the flag, a KRaft broker stops if one of its disks fails. Every later gate and stage needs this acceptance, too.",
-);
+).under(Waiver::Id("broker-flag-off"));

@@ -34,7 +34,6 @@ pub(crate) const ZOOKEEPER_WAS_READ: Check = check(Definition {
 .unless(needs_login, READ_BY_HAND)
 .advises_on_doubt()
 .acceptable(Risk::of_doubt(
-    Waiver::ZookeeperWasRead,
     Loss::Data,
     "If an old tool such as CMAK has dropped the id of a topic, the migration empties that topic.",
 ));

@@ -33,7 +33,6 @@ pub(crate) const METADATA_IS_DURABLE: Check = check(Definition {
 .unless(|view| temporary(view).is_empty(), NAME_FILE)
 .advises_on_doubt()
 .acceptable(Risk::of_both(
-    Waiver::MetadataIsDurable,
     Loss::Data,
     "That only suits a rehearsal, or a volume that is mounted there. Without the metadata, all topics are lost.",
 ));

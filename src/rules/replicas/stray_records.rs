@@ -30,7 +30,6 @@ pub(crate) const NO_REPLACED_PARTITION: Check = check(Definition {
 })
 .never("Don't delete these directories, unless the topic was deleted on purpose.")
 .acceptable(Risk::of_failure(
-    Waiver::NoReplacedPartition,
     Loss::Data,
     "The records in these directories stay hidden.",
 ));

@@ -76,7 +76,6 @@ pub(crate) const LISTENER_NAMES_FIT: Check = check(Definition {
 .start_excuses(Excuse::Doubt)
 .when(&LEAVES_ZOOKEEPER)
 .acceptable(Risk::of_failure(
-    Waiver::ListenerNamesFit,
     Loss::Reversible,
     "Unless its next file corrects the name, the broker loses a listener or exits.",
 ));
@@ -125,7 +124,6 @@ pub(crate) const AUTHORIZER_FITS: Check = check(Definition {
 .start_excuses(Excuse::Doubt)
 .when(&LEAVES_ZOOKEEPER)
 .acceptable(Risk::of_failure(
-    Waiver::AuthorizerFits,
     Loss::Irreversible,
     "If the class needs ZooKeeper, the node exits at its start.",
 ));

@@ -22,24 +22,28 @@ pub(super) static SUCCESSOR_RESPONDS: Check = Check {
     ..BROKER_RESPONDS
 }
 .advises_on_doubt()
-.acceptable(Risk::of_both(
-    Waiver::BrokerAnswers(None),
-    Loss::Data,
-    "Make sure that each broker in --accept is stopped or hangs, and that the broker that you restart isn't only \
+.acceptable(
+    Risk::of_both(
+        Loss::Data,
+        "Make sure that each broker in --accept is stopped or hangs, and that the broker that you restart isn't only \
      slow. Otherwise, its partitions lose a replica that works.",
-));
+    )
+    .under(Waiver::BrokerAnswers(None)),
+);
 
 pub(super) static LAST_REPLICA_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} still serves its partitions",
     excuse: Excuse::Doubt,
     ..BROKER_RESPONDS
 }
-.acceptable(Risk::of_both(
-    Waiver::BrokerAnswers(None),
-    Loss::Data,
-    "Make sure that the broker that you restart hangs, and isn't only slow. Otherwise, its restart takes \
+.acceptable(
+    Risk::of_both(
+        Loss::Data,
+        "Make sure that the broker that you restart hangs, and isn't only slow. Otherwise, its restart takes \
      partitions offline.",
-));
+    )
+    .under(Waiver::BrokerAnswers(None)),
+);
 
 pub(super) static OTHER_VOTER_RESPONDS: Check = Check {
     unknown: "can't tell whether {node} can take part in an election",
@@ -48,12 +52,14 @@ pub(super) static OTHER_VOTER_RESPONDS: Check = Check {
     ..CONTROLLER_ANSWERS
 }
 .advises_on_doubt()
-.acceptable(Risk::of_both(
-    Waiver::ControllerAnswers(None),
-    Loss::Irreversible,
-    "Make sure that each controller in --accept runs, and has controller.quorum.voters. Otherwise the \
+.acceptable(
+    Risk::of_both(
+        Loss::Irreversible,
+        "Make sure that each controller in --accept runs, and has controller.quorum.voters. Otherwise the \
      quorum can stay without a leader.",
-));
+    )
+    .under(Waiver::ControllerAnswers(None)),
+);
 
 pub(super) static LEADER_RESPONDS: Check = Check {
     unknown: "can't tell whether the other controllers keep up with {node}",
@@ -62,12 +68,14 @@ pub(super) static LEADER_RESPONDS: Check = Check {
     ..CONTROLLER_ANSWERS
 }
 .advises_on_doubt()
-.acceptable(Risk::of_both(
-    Waiver::ControllerAnswers(None),
-    Loss::Irreversible,
-    "The other controllers might still follow this one. If they lag behind, the quorum can stay without a \
+.acceptable(
+    Risk::of_both(
+        Loss::Irreversible,
+        "The other controllers might still follow this one. If they lag behind, the quorum can stay without a \
      leader until it is back.",
-));
+    )
+    .under(Waiver::ControllerAnswers(None)),
+);
 
 pub(super) static OWN_REPLICAS_SEEN: Check = Check {
     unknown: "can't check the topic ids of the replicas on {node}",
@@ -76,11 +84,13 @@ pub(super) static OWN_REPLICAS_SEEN: Check = Check {
     ..BROKER_RESPONDS
 }
 .advises_on_doubt()
-.acceptable(Risk::of_both(
-    Waiver::ReplicasHaveTopicId,
-    Loss::Data,
-    "If a replica of that broker has another id than its topic, it stays offline after the restart.",
-));
+.acceptable(
+    Risk::of_both(
+        Loss::Data,
+        "If a replica of that broker has another id than its topic, it stays offline after the restart.",
+    )
+    .under(Waiver::Id("replicas-have-topic-id")),
+);
 
 const REACH_STAND_IN: Remedy = MAY_RESTART
     .remedy

@@ -50,7 +50,7 @@ const PROCESS_ENDED: Check = check(Definition {
     ),
 })
 .when(&SEEMS_STOPPED)
-.acceptable(Risk::in_remedy(Waiver::ProcessEnded, Loss::Reversible, Covers::Failure));
+.acceptable(Risk::in_remedy(Loss::Reversible, Covers::Failure));
 
 const HAS_NO_PROCESS: Signal<bool> = signal("log directories without a lock", |view, node| {
     measured(has_no_process(view, node), None)
@@ -128,7 +128,6 @@ const LAST_REPLICA_ON_DISK: Check = check(Definition {
 .when(&HAS_UNREAD_DISK)
 .advises_on_doubt()
 .acceptable(Risk::of_doubt(
-    Waiver::LastReplicaOnDisk,
     Loss::Data,
     "If the disk lacks one of these partitions, the other brokers delete their copies of it.",
 ));

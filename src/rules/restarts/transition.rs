@@ -22,7 +22,6 @@ pub(crate) const PROCESS_SETTLED: Check = check(Definition {
 })
 .never("Don't delete the file .lock, because two processes would then write to the same logs.")
 .acceptable(Risk::of_failure(
-    Waiver::ProcessSettled,
     Loss::Reversible,
     "Only accept a process that hangs, and end it before the start. Its log recovery then begins again.",
 ));

@@ -117,7 +117,6 @@ pub(crate) const NO_AUTHORIZER_LOST: Check = Check {
     ..BROKERS_HAVE_AUTHORIZER
 }
 .acceptable(Risk::of_failure(
-    Waiver::BrokersHaveAuthorizer,
     Loss::Irreversible,
     "Every user can read and write the partitions of each broker without an authorizer.",
 ));

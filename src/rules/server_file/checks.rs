@@ -122,7 +122,7 @@ const FITS_STEP: Check = check(Definition {
         WRITE_FILE
     )
 })
-.acceptable(Risk::of_doubt(Waiver::FileFitsStep, Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(mode::flaws), FAILS));
+.acceptable(Risk::of_doubt(Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(mode::flaws), FAILS));
 
 const DROPS_FLAG: Check = check(Definition {
     passed: "the file leaves no migration flag on a KRaft broker",
@@ -160,7 +160,7 @@ const IS_VALID: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable(Risk::of_doubt(Waiver::FileIsValid, Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(validity::flaws), FAILS))
+.acceptable(Risk::of_doubt(Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(validity::flaws), FAILS))
 .unless(
     |view| has_only_doubts(view, validity::flaws),
     check_yourself("correct-file"),
@@ -178,12 +178,10 @@ const FITS_CLUSTER: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable(
-    Risk::of_doubt(Waiver::FileFitsCluster, Loss::Reversible, MIGHT_FAIL).or_flaws(
-        codes!(cluster::flaws),
-        "If kraft-check is right, the node doesn't join, or behaves differently from the others.",
-    ),
-);
+.acceptable(Risk::of_doubt(Loss::Reversible, MIGHT_FAIL).or_flaws(
+    codes!(cluster::flaws),
+    "If kraft-check is right, the node doesn't join, or behaves differently from the others.",
+));
 
 pub(super) const DISK_FITS: Check = check(Definition {
     passed: "no log directory of {node} is known to be wrong",
@@ -200,7 +198,7 @@ pub(super) const DISK_FITS: Check = check(Definition {
     )
 })
 .never("Don't format a directory of a broker that has data elsewhere.")
-.acceptable(Risk::of_doubt(Waiver::DiskFits, Loss::Data, WRONG_DISK).or_flaws(codes!(disks::flaws), WRONG_DISK));
+.acceptable(Risk::of_doubt(Loss::Data, WRONG_DISK).or_flaws(codes!(disks::flaws), WRONG_DISK));
 
 const WRONG_DISK: &str = "With a wrong directory, the node exits, or the cluster loses the records that no other \
     in-sync replica has.";
@@ -259,7 +257,6 @@ const FILE_READABLE: Check = check(Definition {
 })
 .acceptable(
     Risk::of_doubt(
-        Waiver::FileReadable,
         Loss::Reversible,
         "Unless this file is only a copy, the node exits at its start.",
     )
@@ -286,10 +283,7 @@ const LISTENERS_OPEN: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable(
-    Risk::of_doubt(Waiver::ListenersOpen, Loss::Reversible, MIGHT_FAIL)
-        .or_flaws(codes!(keystores::listener_flaws), FAILS),
-)
+.acceptable(Risk::of_doubt(Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(keystores::listener_flaws), FAILS))
 .unless(
     |view| has_only_doubts(view, keystores::listener_flaws),
     check_yourself("correct-file"),
@@ -308,7 +302,7 @@ const LOGINS_WORK: Check = check(Definition {
         CORRECT_LOGIN
     )
 })
-.acceptable(Risk::of_doubt(Waiver::NodeLoginWorks, Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(host::refused), FAILS))
+.acceptable(Risk::of_doubt(Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(host::refused), FAILS))
 .unless(
     |view| has_only_doubts(view, host::refused),
     check_yourself("correct-node-login"),
@@ -348,7 +342,7 @@ pub(crate) const HAS_LOGINS: Check = check(Definition {
     manual_steps: &[JAAS_FILE],
     ..file_check("node-has-logins", logins::MISSING_LOGINS.at_most(0), ADD_LOGIN)
 })
-.acceptable(Risk::of_doubt(Waiver::NodeHasLogins, Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(logins::flaws), FAILS));
+.acceptable(Risk::of_doubt(Loss::Reversible, MIGHT_FAIL).or_flaws(codes!(logins::flaws), FAILS));
 
 const ADD_LOGIN: Remedy = Remedy::new(
     "add-node-login",
@@ -371,7 +365,6 @@ const PLUG_INS_LOAD: Check = check(Definition {
 })
 .acceptable(
     Risk::of_doubt(
-        Waiver::PlugInsLoad,
         Loss::Reversible,
         "If the class is missing or doesn't support this mode, the node exits.",
     )
@@ -397,10 +390,7 @@ const CLIENTS_KEEP_ACCESS: Check = check(Definition {
         CORRECT_FILE
     )
 })
-.acceptable(
-    Risk::of_both(Waiver::ClientsKeepAccess, Loss::Reversible, CLIENTS_FAIL)
-        .or_flaws(codes!(access::flaws), CLIENTS_FAIL),
-);
+.acceptable(Risk::of_both(Loss::Reversible, CLIENTS_FAIL).or_flaws(codes!(access::flaws), CLIENTS_FAIL));
 
 const KEEPS_RECORDS: Check = check(Definition {
     passed: "the file of {node} isn't known to delete records",

@@ -11,7 +11,7 @@ use crate::facts::statements::is_service_confirmed;
 use crate::probe::snapshot::trial::RestartTarget;
 use crate::rules::manual_steps::NEW_CONFIGURATION;
 use crate::rules::prelude::*;
-use crate::rules::server_file::checks::{DISK_FITS, GROUPS, PEERS_REACHED};
+use crate::rules::server_file::checks::{DISK_FITS, PEERS_REACHED};
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::disks::has_no_data;
 use crate::rules::server_file::flaw::Flaw;
@@ -19,12 +19,6 @@ use crate::rules::server_file::restart_command::{self, REACHES_NODE, STOPS_ONE_N
 use crate::rules::server_file::{NextFile, codes, count_flaws};
 
 pub(crate) static CHECKS: [&Check; 4] = [&FILE_IN_USE, &ONLY_CHANGES_OF_STEP, &REACHES_NODE, &STOPS_ONE_NODE];
-
-/// All checks whose flaws a person can accept one by one.
-pub(crate) fn with_single_flaws() -> impl Iterator<Item = &'static Check> {
-    let all = GROUPS.into_iter().flatten().chain(CHECKS);
-    all.filter(|check| check.risk.is_some_and(|risk| risk.flaws.is_some()))
-}
 
 /// The checks that the flags of the question add.
 pub(crate) fn requested_checks(file: NextFile<'_, '_>) -> Vec<&'static Check> {
@@ -64,7 +58,7 @@ static FILE_IN_USE: Check = check(Definition {
         "Correct the path of the properties file for the host of {nodes}, and ask again.",
     ),
 })
-.acceptable(Risk::of_both(Waiver::FileInUse, Loss::Reversible, NO_EFFECT).or_flaws(
+.acceptable(Risk::of_both(Loss::Reversible, NO_EFFECT).or_flaws(
     |view, node, check| codes(view, node, check, |file| Vec::from_iter(other_file(file))),
     NO_EFFECT,
 ));
@@ -110,7 +104,7 @@ static ONLY_CHANGES_OF_STEP: Check = check(Definition {
     ),
 })
 .acceptable(
-    Risk::of_both(Waiver::OnlyChangesOfStep, Loss::Reversible, TAKE_EFFECT)
+    Risk::of_both(Loss::Reversible, TAKE_EFFECT)
         .or_flaws(|view, node, check| codes(view, node, check, other_changes), TAKE_EFFECT),
 );
 

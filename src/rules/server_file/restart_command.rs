@@ -43,7 +43,6 @@ pub(super) static REACHES_NODE: Check = check(Definition {
     .cautions(|view, nodes| nodes.iter().filter_map(|node| name_service(view, *node)).collect()),
 })
 .acceptable(Risk::of_failure(
-    Waiver::RestartReachesNode,
     Loss::Reversible,
     "Unless the service stops this process in another way, the command restarts something else.",
 ));
@@ -106,7 +105,6 @@ pub(super) static STOPS_ONE_NODE: Check = check(Definition {
         .cautions(|view, nodes| nodes.iter().filter_map(|node| separate(view, *node)).collect()),
 })
 .acceptable(Risk::of_both(
-    Waiver::RestartStopsOneNode,
     Loss::Reversible,
     "If the command reaches the other server, that server stops at the same time, and might stay down.",
 ));

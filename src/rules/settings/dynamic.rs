@@ -133,7 +133,7 @@ const RESTORE_SETTINGS: Remedy = Remedy::new(
 )
 .config(add_lines)
 .stops(Pace::InTurn)
-.cures(Waiver::DynamicSettingsKept);
+.cures(Waiver::Id("dynamic-settings-kept"));
 
 pub(crate) fn add_lines(view: &ClusterView<'_>, node: Subject) -> ConfigChange {
     let set = missing_lines(view, node)
@@ -193,11 +193,7 @@ const KEPT: Check = check(Definition {
     .config(add_lines),
 })
 .start_excuses(Excuse::Doubt)
-.acceptable(Risk::in_remedy(
-    Waiver::DynamicSettingsKept,
-    Loss::Data,
-    Covers::Failure,
-));
+.acceptable(Risk::in_remedy(Loss::Data, Covers::Failure));
 
 /// If the next file of one node is given, only that node counts.
 pub const MISSING_LINES: Signal<u64> = signal("number of dynamic settings that the file needs", |view, node| {
@@ -217,7 +213,7 @@ pub(crate) const DYNAMIC_SETTINGS_UNCONFIRMED: Notice = Notice {
     id: "dynamic-settings-unconfirmed",
     bearing: Bearing::Requirement("dynamic-settings-kept"),
     find: |view, occasion| {
-        if !occasion.accepted.contains(&Waiver::DynamicSettingsKept) {
+        if !occasion.accepted.contains(&Waiver::Id("dynamic-settings-kept")) {
             return Vec::new();
         }
         let nodes = if occasion.nodes.is_empty() {

@@ -31,7 +31,6 @@ pub(crate) const CONTROLLER_IS_AS_STRICT: Check = check(Definition {
 })
 .when(&COMPARABLE)
 .acceptable(Risk::of_both(
-    Waiver::ControllerIsAsStrict,
     Loss::Irreversible,
     "The weaker value applies to the whole cluster from the metadata migration on.",
 ));
@@ -59,7 +58,6 @@ pub(crate) const CONTROLLERS_COMPARED: Check = check(Definition {
 .when(&BROKERS_RESTRICT)
 .advises_on_doubt()
 .acceptable(Risk::of_doubt(
-    Waiver::ControllersCompared,
     Loss::Irreversible,
     "Without these lines, every user can change and delete topics from the metadata migration on.",
 ));

@@ -51,7 +51,6 @@ pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
 .optional()
 .never("Don't restart the active controller before that.")
 .acceptable(Risk::of_both(
-    Waiver::ZookeeperHasTopicIds,
     Loss::Data,
     "Such a topic stops working after the next election.",
 ));
@@ -225,7 +224,6 @@ pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
 .optional()
 .never("Don't delete these directories, because they can have the only copy of the records.")
 .acceptable(Risk::of_both(
-    Waiver::ReplicasHaveTopicId,
     Loss::Data,
     "Clients lose access to the records of such a replica, and the migration can delete them.",
 ));
@@ -444,10 +442,9 @@ pub(crate) const REPLICA_IDS_VISIBLE: Check = check(Definition {
     ),
 })
 .advises_on_doubt()
-.acceptable(Risk::of_doubt(
-    Waiver::ReplicasHaveTopicId, Loss::Data,
+.acceptable(Risk::of_doubt(Loss::Data,
     "If a replica has another id than its topic, the migration can delete its records.",
-));
+).under(Waiver::Id("replicas-have-topic-id")));
 
 /// A lost response doesn't count here, because `replicas-have-topic-id` reports it.
 const MAY_READ_IDS: Signal<bool> = signal("permission to read the ids of the replicas", |view, _| {
@@ -526,11 +523,13 @@ pub(crate) static CONTROLLER_STOPS: Condition = applies("to the stop of the acti
 /// Only the topics that this user sees are compared with ZooKeeper.
 pub(crate) const ALL_IDS_COMPARED: Check = USER_SEES_ALL_TOPICS
     .when(&CONTROLLER_STOPS_OVER_HIDDEN_TOPICS)
-    .acceptable(Risk::of_doubt(
-        Waiver::ZookeeperHasTopicIds,
-        Loss::Data,
-        "If a hidden topic has lost its id in ZooKeeper, it stops working after the next election.",
-    ));
+    .acceptable(
+        Risk::of_doubt(
+            Loss::Data,
+            "If a hidden topic has lost its id in ZooKeeper, it stops working after the next election.",
+        )
+        .under(Waiver::Id("zookeeper-has-topic-ids")),
+    );
 
 static CONTROLLER_STOPS_OVER_HIDDEN_TOPICS: Condition = applies(
     "to the stop of the active controller, if topics are known to be hidden",

@@ -28,7 +28,7 @@ pub(crate) const BROKER_HAS_SESSION: Check = check(Definition {
     )
     .cautions(|_, _| vec![check_connection()])
     .stops(Pace::InTurn)
-    .cures(Waiver::BrokerHasSession)
+    .cures(Waiver::Id("broker-has-session"))
     .when(When::NoCauseFound),
 })
 .start_excuses(Excuse::Doubt)

@@ -47,7 +47,6 @@ pub(crate) const SAME_ACCESS: Check = check(Definition {
 .when(&COMPARED)
 .never(KEEP_ZOOKEEPER)
 .acceptable(Risk::of_failure(
-    Waiver::SameAccess,
     Loss::Irreversible,
     "The listed users and ACLs of the other side then apply, even if somebody has revoked them.",
 ));
@@ -70,7 +69,6 @@ pub(crate) const SAME_RETENTION: Check = check(Definition {
 .when(&COMPARED)
 .never(KEEP_ZOOKEEPER)
 .acceptable(Risk::of_failure(
-    Waiver::SameRetention,
     Loss::Data,
     "The settings of the other side then apply, and nothing brings back the records that they delete.",
 ));
@@ -115,7 +113,6 @@ pub(crate) const ACCESS_COMPARED: Check = check(Definition {
 .when(&HAS_TWO_SIDES)
 .advises_on_doubt()
 .acceptable(Risk::of_doubt(
-    Waiver::AccessCompared,
     Loss::Irreversible,
     "A user, a password or an ACL that was only revoked on one side works again.",
 ));

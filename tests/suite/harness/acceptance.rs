@@ -1,16 +1,16 @@
 //! Tests a check together with its acceptance.
 
 use kraft_check::probe::snapshot::{Snapshot, Waiver};
+use kraft_check::questions::every_waiver;
 use kraft_check::report::{FindingStatus, Report, Verdict};
-use strum::IntoEnumIterator;
 
 /// The acceptances for what is known about a release, its settings and its clients.
 pub(crate) const OF_RELEASES: [Waiver; 5] = [
-    Waiver::ReleaseKeepsMetadata,
-    Waiver::ReleaseSound,
-    Waiver::OldClients,
-    Waiver::SettingsConfirmed,
-    Waiver::AddressAdvertised,
+    Waiver::Id("release-keeps-metadata"),
+    Waiver::Id("release-sound"),
+    Waiver::Id("old-clients"),
+    Waiver::Id("settings-confirmed"),
+    Waiver::Id("address-advertised"),
 ];
 
 pub(crate) fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item = Waiver>) -> Snapshot {
@@ -42,7 +42,7 @@ pub(crate) fn assert_needs_acceptance(
     let open = ask(&accepting(snapshot.clone(), [waiver]));
     assert_eq!(open.verdict, Verdict::Complete, "{waiver}: {}", open.summary);
     assert_eq!(Vec::from_iter(open.accepted), [waiver]);
-    let others = Waiver::iter().filter(|other| *other != waiver);
+    let others = every_waiver().filter(|other| *other != waiver);
     let with_others = ask(&accepting(snapshot.clone(), others));
     assert!(!with_others.verdict.is_yes(), "{waiver}: {}", with_others.summary);
 }

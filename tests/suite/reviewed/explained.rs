@@ -118,7 +118,7 @@ fn every_action_and_waiver_is_explained() {
     assert!(
         OF_RELEASES
             .into_iter()
-            .chain([Waiver::DynamicSettingsKept])
+            .chain([Waiver::Id("dynamic-settings-kept")])
             .all(|waiver| known.contains(waiver.id()))
     );
 }

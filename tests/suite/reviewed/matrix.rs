@@ -118,7 +118,7 @@ fn make() -> String {
     text += &head("recording");
     for Recorded { name, snapshot, .. } in recorded.iter().filter(|it| it.snapshot.depth == Depth::Health) {
         // The recorded controllers had their metadata in /tmp.
-        let snapshot = &accepting(Snapshot::clone(snapshot), [Waiver::MetadataIsDurable]);
+        let snapshot = &accepting(Snapshot::clone(snapshot), [Waiver::Id("metadata-is-durable")]);
         check(&mut text, name, |stage| {
             gate(STAGES[stage], None, snapshot).verdict_word().to_owned()
         });

@@ -7,10 +7,10 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::framework::question::{Operand, QuestionKind};
 use kraft_check::kafka::model::STATIC_BROKER_CONFIG;
 use kraft_check::probe::snapshot::{NodeId, NodeKind, Snapshot, Waiver};
+use kraft_check::questions::every_waiver;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault};
-use strum::IntoEnumIterator;
 use support::answers::printed_acceptances;
 use support::random::sample;
 use support::simulated::situations::{Addresses, BROKERS, CONTROLLERS, clusters, happen, snapshot};
@@ -94,7 +94,7 @@ fn unnamed_harm(open: &Report, stopping: NodeId, faults: &Faults, cluster: &Clus
         return None;
     }
     let named = open.interrupted.as_ref()?;
-    let may_go_offline = open.question.accepted.contains(&Waiver::RestartAnyway) && !nodes_of(open).is_empty();
+    let may_go_offline = open.question.accepted.contains(&Waiver::Id("restart-anyway")) && !nodes_of(open).is_empty();
     for topic in cluster.topics.iter() {
         let name = topic.name.to_owned();
         for partition in topic.partitions.iter().filter(|it| it.in_sync.contains(&stopping)) {
@@ -258,7 +258,9 @@ async fn acceptance_that_changes_nothing_adds_no_noise() {
         let plain = observe(&in_phase(phase)).await;
         let mut accepting = plain.clone();
         // In a rollback, this one changes the order even of a healthy cluster.
-        accepting.expected.accepted = Waiver::iter().filter(|it| *it != Waiver::RestartAnyway).collect();
+        accepting.expected.accepted = every_waiver()
+            .filter(|it| *it != Waiver::Id("restart-anyway"))
+            .collect();
         for question in questions()
             .iter()
             .filter(|it| !it.has_node() || it.command.ends_with("/2"))
@@ -283,11 +285,11 @@ async fn only_the_needed_acceptances_are_repeated() {
     snapshot.expected.accepted = [
         dead,
         Waiver::BrokerAnswers(None),
-        Waiver::MayRestart,
-        Waiver::OldClients,
+        Waiver::Id("may-restart"),
+        Waiver::Id("old-clients"),
     ]
     .into();
-    assert_eq!(rollback(None, &snapshot).accepted, [dead, Waiver::MayRestart]);
+    assert_eq!(rollback(None, &snapshot).accepted, [dead, Waiver::Id("may-restart")]);
     assert_eq!(restart(&[Subject::Controller(3001)], &snapshot).accepted, []);
 }
 
@@ -316,6 +318,10 @@ async fn gate_offers_no_acceptance_while_an_earlier_step_is_due() {
             set(node, "log.dirs", "/tmp/metadata", STATIC_BROKER_CONFIG);
         }
         let offers = printed_acceptances(&gate(STAGES[3], None, &snapshot));
-        assert_eq!(offers.contains(&Waiver::MetadataIsDurable), is_offered, "{phase}");
+        assert_eq!(
+            offers.contains(&Waiver::Id("metadata-is-durable")),
+            is_offered,
+            "{phase}"
+        );
     }
 }

@@ -86,7 +86,7 @@ async fn refused_thread_count_closes_the_gates_that_start_the_broker() {
         "{:?}",
         replacement.problems
     );
-    snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
+    snapshot.expected.accepted = [Waiver::Id("dynamic-settings-kept")].into();
     let report = restart(&[Broker(2)], &snapshot);
     assert_eq!(report.verdict, Verdict::Complete);
     let reminder = "Before a start in KRaft mode, server.properties of broker 2 must have num.replica.fetchers=4.";
@@ -107,7 +107,7 @@ async fn zookeeper_broker_needs_the_lines_only_for_kraft_mode() {
     let report = gate(&BROKERS_MIGRATED, None, &snapshot);
     assert_eq!(report.verdict, Verdict::Blocked, "{}", report.summary);
     assert_eq!(lines(&report), ["listeners=A://:1,B://:2", "num.replica.fetchers=4"]);
-    snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
+    snapshot.expected.accepted = [Waiver::Id("dynamic-settings-kept")].into();
     let report = gate(&BROKERS_MIGRATED, None, &snapshot);
     let only_if = report.actions[0].precondition().expect("a precondition").join(" ");
     assert_eq!(
@@ -158,7 +158,7 @@ async fn cure_is_named_even_if_its_restart_would_do_harm() {
         ("restore-dynamic-settings", "follow-gate-first")
     );
     assert!(cure.precondition().is_some());
-    snapshot.expected.accepted = [Waiver::DynamicSettingsKept].into();
+    snapshot.expected.accepted = [Waiver::Id("dynamic-settings-kept")].into();
     assert_ne!(restart(&[Broker(1)], &snapshot).verdict, Verdict::Complete);
 }
 

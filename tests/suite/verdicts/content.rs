@@ -201,7 +201,7 @@ async fn what_only_zookeeper_has_is_listed_without_secrets() {
     })
     .await;
     support::secrets::search("the snapshot", format!("{snapshot:?}").as_bytes());
-    let back = rollback(None, &accepting(snapshot.clone(), [Waiver::SameAccess]));
+    let back = rollback(None, &accepting(snapshot.clone(), [Waiver::Id("same-access")]));
     let forward = gate(STAGES[3], None, &snapshot);
     let items = [
         "Extra setting listener.name.in.ssl.key.password of broker 1",

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use kraft_check::facts::subject::Subject;
 use kraft_check::framework::caution::When;
 use kraft_check::probe::snapshot::{Error, ErrorKind, Snapshot, Waiver};
+use kraft_check::questions::every_waiver;
 use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
-use strum::IntoEnumIterator;
 use support::recordings::snapshots;
 
 use crate::harness::acceptance::{accepting, closing_checks};
@@ -133,7 +133,7 @@ fn doubt_says_since_when_and_compares_the_topics_of_the_brokers() {
 
 #[test]
 fn accepted_doubt_does_not_cover_a_known_loss() {
-    let others = Waiver::iter().filter(|waiver| *waiver != Waiver::ZookeeperHasTopics);
+    let others = every_waiver().filter(|waiver| *waiver != Waiver::Id("zookeeper-has-topics"));
     let report = rollback(None, &accepting(recording("come-back-stop-controllers"), others));
     assert_eq!(report.verdict, Verdict::Blocked, "{}", report.summary);
     let lost: Vec<_> = report
@@ -177,7 +177,7 @@ fn closed_gate_of_a_broker_that_is_down_advises_its_repair_and_not_the_start() {
 
 #[test]
 fn running_controller_keeps_the_znodes_whatever_is_accepted() {
-    let report = rollback(None, &accepting(recording("come-back-find-controller"), Waiver::iter()));
+    let report = rollback(None, &accepting(recording("come-back-find-controller"), every_waiver()));
     assert_eq!(
         (report.verdict_word(), steps(&report)),
         ("not_yet", vec!["find-controller"])
@@ -193,11 +193,11 @@ async fn finalization_and_a_lagging_zookeeper_cannot_be_accepted() {
             "no --accept is offered"
         );
         assert_eq!(
-            rollback(None, &accepting(snapshot, Waiver::iter())).verdict,
+            rollback(None, &accepting(snapshot, every_waiver())).verdict,
             Verdict::Blocked
         );
     }
-    let mut lagging = accepting(in_phase("broker-3-back-in-migration-mode").await, Waiver::iter());
+    let mut lagging = accepting(in_phase("broker-3-back-in-migration-mode").await, every_waiver());
     for znodes in lagging.probes.iter_mut().flat_map(|probe| &mut probe.zookeeper.result) {
         let migration = znodes.migration.as_mut().expect("/migration");
         migration.offset = migration.offset.map(|offset| offset - 5);
@@ -229,7 +229,7 @@ fn partitions_without_znodes_are_only_given_up_by_a_person() {
         .iter()
         .find(|(path, _)| path.ends_with("/03-partitions-without-znodes"));
     let snapshot = found.expect("a recording").1.clone();
-    let waiver = Waiver::ZookeeperHasPartitions;
+    let waiver = Waiver::Id("zookeeper-has-partitions");
     assert!(is_closed_by(waiver, &snapshot));
     assert!(!is_closed_by(waiver, &accepting(snapshot, [waiver])));
 }
@@ -239,8 +239,8 @@ async fn replica_that_zookeeper_can_take_for_in_sync_is_a_risk() {
     let mut faults = [3001, 3002, 3003].map(|id| (id, Fault::DualWriteStopped)).to_vec();
     faults.push((2, Fault::UnderReplicated));
     let snapshot = to_kafka_4::snapshot("broker-1-on-kraft", &faults).await;
-    let waiver = Waiver::ZookeeperKnowsReplicas;
-    let snapshot = accepting(snapshot, Waiver::iter().filter(|other| *other != waiver));
+    let waiver = Waiver::Id("zookeeper-knows-replicas");
+    let snapshot = accepting(snapshot, every_waiver().filter(|other| *other != waiver));
     assert!(is_closed_by(waiver, &snapshot), "{}", rollback(None, &snapshot).summary);
     assert_eq!(
         rollback(None, &accepting(snapshot, [waiver])).verdict,
@@ -251,8 +251,8 @@ async fn replica_that_zookeeper_can_take_for_in_sync_is_a_risk() {
 #[tokio::test(start_paused = true)]
 async fn rollback_gives_up_a_reassignment_or_a_topic_id_only_if_a_person_says_so() {
     for (fault, waiver) in [
-        (Fault::Reassigning, Waiver::NoReassignment),
-        (Fault::TopicIdLost, Waiver::ZookeeperHasTopicIds),
+        (Fault::Reassigning, Waiver::Id("no-reassignment")),
+        (Fault::TopicIdLost, Waiver::Id("zookeeper-has-topic-ids")),
     ] {
         let snapshot = observe("broker-1-back-in-migration-mode", &[(2, fault)], None).await;
         assert!(is_closed_by(waiver, &snapshot), "{waiver}");
@@ -273,8 +273,8 @@ fn person_reads_the_znodes_that_this_host_cant_read() {
         probe.zookeeper.result = Err(Error::new(ErrorKind::ZookeeperLogin, "a login is required"));
     }
     snapshot.expected.controllers_stopped = true;
-    let waiver = Waiver::ZookeeperIsQuiet;
-    snapshot = accepting(snapshot, Waiver::iter().filter(|other| *other != waiver));
+    let waiver = Waiver::Id("zookeeper-is-quiet");
+    snapshot = accepting(snapshot, every_waiver().filter(|other| *other != waiver));
     assert!(is_closed_by(waiver, &snapshot));
     let open = rollback(None, &accepting(snapshot, [waiver]));
     assert_eq!((open.verdict, steps(&open)[0]), (Verdict::Complete, "delete-znodes"));
@@ -286,7 +286,7 @@ fn person_rules_out_a_finalization_that_no_node_reports() {
     for probe in &mut snapshot.probes {
         probe.zookeeper.result = Err(Error::new(ErrorKind::TimedOut, "no answer"));
     }
-    let waiver = Waiver::RollbackAllowed;
+    let waiver = Waiver::Id("rollback-allowed");
     assert!(is_closed_by(waiver, &snapshot));
     assert!(!is_closed_by(waiver, &accepting(snapshot, [waiver])));
 }

@@ -37,7 +37,7 @@ fn old_epochs_block_the_stop_of_the_controllers_until_a_person_accepts_them() {
         ("blocked", "zookeeper-has-epochs")
     );
     assert_eq!(steps(&report), ["rewrite-partition-states", "accept-risk"]);
-    assert_eq!(risks(&report), [Waiver::ZookeeperHasEpochs].into());
+    assert_eq!(risks(&report), [Waiver::Id("zookeeper-has-epochs")].into());
     matches_schema(&report, "rollback");
     let advice = report.actions[0].text();
     let writes = shell_input(&report).lines().count();
@@ -52,7 +52,7 @@ fn old_epochs_block_the_stop_of_the_controllers_until_a_person_accepts_them() {
         "(kraft-check gate rollback --timeout=10m --output=zookeeper-shell || true) | zookeeper-shell.sh 127."
     ));
 
-    let open = rollback(None, &accepting(snapshot, [Waiver::ZookeeperHasEpochs]));
+    let open = rollback(None, &accepting(snapshot, [Waiver::Id("zookeeper-has-epochs")]));
     assert_eq!(
         (open.verdict_word(), steps(&open), shell_input(&open)),
         ("open", vec!["stop-controllers"], String::new())

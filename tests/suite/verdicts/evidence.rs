@@ -104,7 +104,7 @@ async fn hidden_ids_of_replicas_close_the_migration_but_not_a_restart() {
     let ask = |snapshot: &Snapshot| gate(STAGES[1], Some(Subject::Broker(1)), snapshot);
     assert_eq!(for_report(&ask(&snapshot)).code, 77);
     assert_eq!(restart(&[Subject::Broker(1)], &snapshot).verdict_word(), "open");
-    snapshot.expected.accepted.insert(Waiver::ReplicasHaveTopicId);
+    snapshot.expected.accepted.insert(Waiver::Id("replicas-have-topic-id"));
     assert_eq!(ask(&snapshot).verdict_word(), "open");
 }
 
@@ -175,8 +175,8 @@ fn controllers_keep_running_while_a_replica_catches_up() {
     let snapshot = recording("dead-host-stop-controllers");
     let report = rollback(None, &snapshot);
     assert_eq!(answer(&report), ("not_yet", "replicas-caught-up", "wait-for-replicas"));
-    assert_eq!(risks(&report), [Waiver::ReplicasCaughtUp].into());
-    let accepted = rollback(None, &accepting(snapshot, [Waiver::ReplicasCaughtUp]));
+    assert_eq!(risks(&report), [Waiver::Id("replicas-caught-up")].into());
+    let accepted = rollback(None, &accepting(snapshot, [Waiver::Id("replicas-caught-up")]));
     assert_eq!(
         (accepted.verdict_word(), steps(&accepted)[0]),
         ("open", "stop-controllers")

@@ -145,7 +145,7 @@ async fn rollback_can_continue_if_the_controllers_no_longer_reach_a_broker() {
         .find(|action| action.id == "accept-risk")
         .expect("a way out");
     assert_eq!(acceptance.solves, ["controllers-work"]);
-    snapshot.expected.accepted.insert(Waiver::ControllersWork);
+    snapshot.expected.accepted.insert(Waiver::Id("controllers-work"));
     let open = rollback(None, &snapshot);
     assert_eq!(
         (open.verdict, open.actions[0].id),

@@ -288,7 +288,7 @@ impl World {
             return answer;
         }
         let mut snapshot = snapshot.clone();
-        snapshot.expected.accepted.insert(Waiver::ProcessEnded);
+        snapshot.expected.accepted.insert(Waiver::Id("process-ended"));
         gate(stage, Some(Subject::Broker(id)), &snapshot)
     }
 

@@ -9,6 +9,7 @@ use kraft_check::facts::values::BrokerMode;
 use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::snapshot::trial::{Host, NodeProcess};
 use kraft_check::probe::snapshot::{Error, ErrorKind, Node, NodeId, NodeKind, Quorum, Response, Snapshot, Waiver};
+use kraft_check::questions::every_waiver;
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::health::node::node_health;
 use kraft_check::questions::migration::complete::{Options, evaluate, evaluate_with};
@@ -19,7 +20,6 @@ use kraft_check::questions::upgrade::signals::LEFT_ZOOKEEPER;
 use kraft_check::report::exit::for_report;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
-use strum::IntoEnumIterator;
 use support::answers::{self, place, silent};
 use support::recordings::accidents;
 use support::simulated::limited::{Failure, Hidden, Permission};
@@ -44,7 +44,7 @@ fn assumptions(report: &Report) -> Vec<&str> {
 #[tokio::test(start_paused = true)]
 async fn no_acceptance_replaces_the_address_of_zookeeper_in_a_rollback() {
     let denied = observe("broker-3-on-kraft", &[], Some(Hidden::Permission(Permission::Any))).await;
-    let report = rollback(None, &accepting(denied, Waiver::iter()));
+    let report = rollback(None, &accepting(denied, every_waiver()));
     assert_eq!(for_report(&report).code, 77, "{}", report.summary);
 }
 
@@ -125,7 +125,7 @@ async fn safety_check_names_no_node_that_has_responded() {
 #[tokio::test(start_paused = true)]
 async fn start_begins_no_migration_while_the_controllers_are_down() {
     let snapshot = observe("controllers-removed", &[(2, Fault::Garbage)], None).await;
-    let report = restart(&[Broker(2)], &accepting(snapshot, Waiver::iter()));
+    let report = restart(&[Broker(2)], &accepting(snapshot, every_waiver()));
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
 }
 

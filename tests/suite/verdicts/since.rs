@@ -137,7 +137,7 @@ async fn soak_period_that_a_rollback_might_have_ended_needs_an_acceptance() {
     }
     logs(&mut current).for_each(|log| log.snapshot_end = Some(log.high_watermark));
     let ask = |current: &Snapshot| soak(current, &proof, THREE_DAYS).expect("the right cluster");
-    assert_needs_acceptance(ask, &current, Verdict::Unknown, Waiver::SoakAttemptNotChecked);
+    assert_needs_acceptance(ask, &current, Verdict::Unknown, Waiver::Id("soak-attempt-not-checked"));
 }
 
 fn since(recorded: &Snapshot, current: &Snapshot) -> Report {
@@ -221,10 +221,10 @@ async fn missing_topics_are_lost_only_if_the_metadata_log_has_begun_again() {
     let report = since(&recorded, &current);
     assert_eq!((report.verdict_word(), report.warnings[0].id), ("ok", "metadata-lost"));
     let ask = |current: &Snapshot| finalize(changes(&recorded, current), current);
-    assert_needs_acceptance(ask, &current, Verdict::Blocked, Waiver::MetadataLost);
+    assert_needs_acceptance(ask, &current, Verdict::Blocked, Waiver::Id("metadata-lost"));
     let closed = ask(&current);
     assert_eq!(closed.problems[0].message, report.warnings[0].message);
-    assert_eq!(printed_acceptances(&closed), [Waiver::MetadataLost].into());
+    assert_eq!(printed_acceptances(&closed), [Waiver::Id("metadata-lost")].into());
 }
 
 fn lengthen(quorum: &mut Quorum) {

@@ -6,12 +6,12 @@ use kraft_check::framework::caution::When;
 use kraft_check::probe::snapshot::{
     ControllerZnode, Error, ErrorKind, FormerZookeeper, MigrationZnode, Snapshot, Waiver,
 };
+use kraft_check::questions::every_waiver;
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
-use strum::IntoEnumIterator;
 
 use super::emergencies::{recording, risks, steps};
 use crate::harness::acceptance::accepting;
@@ -102,7 +102,7 @@ fn restored_zookeeper_is_refilled_whatever_is_accepted() {
             ],
         ),
     ] {
-        let snapshot = accepting(recording(name), Waiver::iter());
+        let snapshot = accepting(recording(name), every_waiver());
         for report in [status(&snapshot, None), rollback(None, &snapshot)] {
             assert_eq!(
                 (report.verdict_word(), report.problems[0].id),
@@ -136,7 +136,7 @@ fn printed_loss_closes_the_rollback_although_a_broker_is_the_controller() {
     assert_eq!(report.comparisons[0].differences[0].item, "topic late");
     assert_eq!(
         (report.verdict_word(), risks(&report)),
-        ("blocked", [Waiver::ZookeeperHasContent].into())
+        ("blocked", [Waiver::Id("zookeeper-has-content")].into())
     );
     assert_eq!(
         rollback(None, &accepting(snapshot, risks(&report))).verdict_word(),
@@ -146,7 +146,7 @@ fn printed_loss_closes_the_rollback_although_a_broker_is_the_controller() {
 
 #[test]
 fn controllers_keep_running_while_a_broker_has_no_session() {
-    let mut snapshot = accepting(recording("replaced-renew-session"), Waiver::iter());
+    let mut snapshot = accepting(recording("replaced-renew-session"), every_waiver());
     let report = rollback(None, &snapshot);
     assert_eq!(
         (report.verdict_word(), report.problems[0].id),

@@ -48,7 +48,12 @@ async fn weaker_controller_closes_the_metadata_migration() {
         "true",
     )
     .await;
-    assert_needs_acceptance(migrate, &weaker, Verdict::Blocked, Waiver::ControllerIsAsStrict);
+    assert_needs_acceptance(
+        migrate,
+        &weaker,
+        Verdict::Blocked,
+        Waiver::Id("controller-is-as-strict"),
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -57,7 +62,12 @@ async fn unreported_settings_only_matter_if_the_brokers_restrict_something() {
     assert_eq!(migrate(&plain).verdict, Verdict::Complete);
     let restricted = with_line("quorum-up", NodeKind::Broker, "delete.topic.enable", "false").await;
     let restricted = without_settings_of_controllers(restricted);
-    assert_needs_acceptance(migrate, &restricted, Verdict::Unknown, Waiver::ControllersCompared);
+    assert_needs_acceptance(
+        migrate,
+        &restricted,
+        Verdict::Unknown,
+        Waiver::Id("controllers-compared"),
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -81,12 +91,17 @@ async fn temporary_metadata_closes_the_finalization() {
         ("metadata.log.dir", "/dev/shm/metadata"),
     ] {
         let snapshot = with_line("broker-3-on-kraft", NodeKind::Controller, name, value).await;
-        assert_needs_acceptance(finalize, &snapshot, Verdict::Blocked, Waiver::MetadataIsDurable);
+        assert_needs_acceptance(finalize, &snapshot, Verdict::Blocked, Waiver::Id("metadata-is-durable"));
     }
     let lasting = with_line("broker-3-on-kraft", NodeKind::Controller, "log.dirs", "/tmpdata,/tmp/b").await;
     assert_eq!(finalize(&lasting).verdict, Verdict::Complete);
     let unreported = without_settings_of_controllers(lasting);
-    assert_needs_acceptance(finalize, &unreported, Verdict::Unknown, Waiver::MetadataIsDurable);
+    assert_needs_acceptance(
+        finalize,
+        &unreported,
+        Verdict::Unknown,
+        Waiver::Id("metadata-is-durable"),
+    );
 }
 
 #[tokio::test(start_paused = true)]

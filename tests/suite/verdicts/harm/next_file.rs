@@ -3,12 +3,12 @@
 use kraft_check::facts::subject::Subject::Broker;
 use kraft_check::kafka::server_properties::ServerProperties;
 use kraft_check::kafka::server_properties::settings::Settings;
+use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::probe::snapshot::trial::{Gains, SinceStart, Trait};
-use kraft_check::probe::snapshot::{Snapshot, Waiver};
+use kraft_check::questions::every_waiver;
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
-use strum::IntoEnumIterator;
 use support::answers::printed_acceptances;
 
 use crate::harness::acceptance::{accepting, closing_checks};
@@ -48,7 +48,7 @@ pub(super) fn assert_closed_by(check: &str, verdict: Verdict, snapshot: &Snapsho
     );
     let open = ask(&accepting(snapshot.clone(), printed_acceptances(&closed)));
     assert_eq!(open.verdict, Verdict::Complete, "{}", open.summary);
-    let with_others = ask(&accepting(snapshot.clone(), Waiver::iter()));
+    let with_others = ask(&accepting(snapshot.clone(), every_waiver()));
     assert_eq!(closing_checks(&with_others), [check]);
 }
 

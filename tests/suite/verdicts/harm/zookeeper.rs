@@ -88,7 +88,7 @@ async fn unread_zookeeper_closes_the_metadata_migration_but_no_restart() {
         assert!(migrate(&snapshot).actions.iter().any(|action| action.id == advice));
         assert!(!plan(&snapshot, Times::default()).verdict.is_yes());
         assert_eq!(restart(&[Broker(1)], &snapshot).verdict, Verdict::Complete);
-        let accepted = accepting(snapshot, [Waiver::ZookeeperWasRead]);
+        let accepted = accepting(snapshot, [Waiver::Id("zookeeper-was-read")]);
         assert_eq!(migrate(&accepted).verdict, Verdict::Complete);
     }
 }
@@ -101,7 +101,7 @@ async fn user_or_password_that_differs_closes_the_switch_to_kraft() {
     for (in_zookeeper, in_kraft) in [(None, old.clone()), (new.clone(), None), (new, old)] {
         for phase in ["metadata-copied", "broker-2-on-kraft"] {
             let snapshot = with_item(phase, user(), in_zookeeper.clone(), in_kraft.clone()).await;
-            assert_needs_acceptance(to_kraft, &snapshot, Verdict::Blocked, Waiver::SameAccess);
+            assert_needs_acceptance(to_kraft, &snapshot, Verdict::Blocked, Waiver::Id("same-access"));
         }
     }
 }
@@ -116,7 +116,7 @@ async fn only_a_weaker_retention_closes_the_switch_to_kraft() {
     ] {
         let snapshot = with_item("metadata-copied", of_topic(name), in_zookeeper, in_kraft).await;
         if deletes {
-            assert_needs_acceptance(to_kraft, &snapshot, Verdict::Blocked, Waiver::SameRetention);
+            assert_needs_acceptance(to_kraft, &snapshot, Verdict::Blocked, Waiver::Id("same-retention"));
         } else {
             assert_eq!(to_kraft(&snapshot).verdict, Verdict::Complete, "{name}");
         }
@@ -126,9 +126,9 @@ async fn only_a_weaker_retention_closes_the_switch_to_kraft() {
 #[tokio::test(start_paused = true)]
 async fn what_would_come_back_closes_the_rollback() {
     let deleted_user = with_item(SOAK, user(), Some(Value::Salt(1)), None).await;
-    assert_needs_acceptance(back, &deleted_user, Verdict::Blocked, Waiver::SameAccess);
+    assert_needs_acceptance(back, &deleted_user, Verdict::Blocked, Waiver::Id("same-access"));
     let deleted_limit = with_item(SOAK, of_topic("retention.bytes"), Some(text("1")), None).await;
-    assert_needs_acceptance(back, &deleted_limit, Verdict::Blocked, Waiver::SameRetention);
+    assert_needs_acceptance(back, &deleted_limit, Verdict::Blocked, Waiver::Id("same-retention"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -141,7 +141,7 @@ async fn unread_users_only_matter_to_a_listener_with_sasl() {
         let protocols = "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT";
         set(broker, "listener.security.protocol.map", protocols, IN_FILE);
     }
-    assert_needs_acceptance(to_kraft, &snapshot, Verdict::Unknown, Waiver::AccessCompared);
+    assert_needs_acceptance(to_kraft, &snapshot, Verdict::Unknown, Waiver::Id("access-compared"));
 }
 
 #[tokio::test(start_paused = true)]

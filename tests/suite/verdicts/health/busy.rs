@@ -191,7 +191,7 @@ async fn broker_is_back_when_it_has_loaded_its_groups() {
     let impact = of_status.impact.expect("an impact");
     assert!(impact.can_groups_commit().may_be() && !impact.can_groups_commit().is_proven());
 
-    snapshot.expected.accepted.insert(Waiver::CoordinatorsLoaded);
+    snapshot.expected.accepted.insert(Waiver::Id("coordinators-loaded"));
     assert_eq!(restart(&[Broker(2)], &snapshot).verdict, Verdict::Complete);
 }
 

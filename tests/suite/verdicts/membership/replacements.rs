@@ -152,7 +152,7 @@ async fn formatted_disk_is_named_early_and_needs_its_file_in_the_last_step() {
         (blocked.verdict_word(), blocked.problems[0].id, blocked.actions[0].id),
         ("blocked", "new-disk-checked", "check-new-disk")
     );
-    snapshot.expected.accepted.insert(Waiver::NewDiskChecked);
+    snapshot.expected.accepted.insert(Waiver::Id("new-disk-checked"));
     assert_eq!(rollback(broker, &snapshot).verdict, Verdict::Complete);
 }
 

@@ -143,7 +143,7 @@ async fn stray_directory_only_fails_health_after_the_metadata_migration() {
         add_stray_directory(&mut snapshot);
         assert_eq!(health(&snapshot).problems.first().map(|problem| problem.id), expected);
         assert_eq!(restart(&[Subject::Broker(2)], &snapshot).verdict_word(), "open");
-        snapshot.expected.accepted.insert(Waiver::NoStrayDirectory);
+        snapshot.expected.accepted.insert(Waiver::Id("no-stray-directory"));
         assert!(gate(STAGES[1], None, &snapshot).verdict.is_yes(), "{phase}");
     }
 }
@@ -762,7 +762,7 @@ async fn custom_authorizer_leaves_zookeeper_once_a_person_accepts_it() {
     nodes(&mut snapshot, NodeKind::Broker).for_each(|node| set(node, "authorizer.class.name", "example.Authorizer"));
     nodes(&mut snapshot, NodeKind::Controller).for_each(|node| set(node, "authorizer.class.name", STANDARD_AUTHORIZER));
     let ask = |snapshot: &Snapshot| gate(STAGES[2], None, snapshot);
-    assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::AuthorizerFits);
+    assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::Id("authorizer-fits"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -770,5 +770,5 @@ async fn listener_with_the_name_of_the_controllers_needs_an_acceptance() {
     let mut snapshot = snapshot("quorum-up").await;
     nodes(&mut snapshot, NodeKind::Controller).for_each(|node| set(node, "controller.listener.names", "PLAINTEXT"));
     let ask = |snapshot: &Snapshot| gate(STAGES[1], None, snapshot);
-    assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::ListenerNamesFit);
+    assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::Id("listener-names-fit"));
 }

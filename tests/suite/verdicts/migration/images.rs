@@ -143,7 +143,7 @@ async fn variables_of_another_image_close_the_gate() {
         Verdict::Unknown,
         "has another image",
     );
-    snapshot.expected.accepted.extend([Waiver::FileFitsStep]);
+    snapshot.expected.accepted.extend([Waiver::Id("file-fits-step")]);
     assert_open(&ask(&snapshot, 1, Broker(1), &[BROKER], &moved));
 }
 
@@ -236,7 +236,7 @@ async fn bitnami_derives_the_logins_of_the_next_step() {
             &format!("{file}{password}=secret"),
         ));
         assert_closed(&ask(&snapshot, stage, node, running, &file), Verdict::Unknown, password);
-        snapshot.expected.accepted.extend([Waiver::NodeHasLogins]);
+        snapshot.expected.accepted.extend([Waiver::Id("node-has-logins")]);
         assert_open(&ask(&snapshot, stage, node, running, &file));
     }
 }

@@ -102,7 +102,7 @@ async fn step_sets_the_mechanism_of_the_other_nodes_unless_the_broker_has_chosen
 #[tokio::test(start_paused = true)]
 async fn broker_with_a_line_for_each_login_needs_one_for_the_controllers() {
     let mut snapshot = with_sasl("quorum-up").await;
-    snapshot.expected.accepted.insert(Waiver::NodeHasLogins);
+    snapshot.expected.accepted.insert(Waiver::Id("node-has-logins"));
     let running = format!("broker.id=1\n{COMMON}{}", login(AT_BROKERS));
     let ask = |lines: &str| enter_migration(&with_file(&snapshot, 1, Some(&running), &format!("{running}{lines}")));
 
@@ -187,7 +187,7 @@ async fn jaas_file_of_a_running_broker_only_proves_the_logins_that_it_uses() {
         .and_then(|probe| probe.trial.as_mut())
         .expect("a trial");
     trial.in_jaas_file.insert("CONTROLLER".to_owned());
-    next.expected.accepted.insert(Waiver::NodeHasLogins);
+    next.expected.accepted.insert(Waiver::Id("node-has-logins"));
     for report in [enter_migration(&with_section), enter_migration(&next)] {
         assert_eq!(report.verdict, Verdict::Complete);
         let remarks = format!("{:?} {:?}", report.reach.background, report.warnings);

@@ -90,7 +90,7 @@ async fn broker_that_has_lost_its_authorizer_closes_the_gate_of_the_next_one() {
         configure(&mut cluster, nodes, (AUTHORIZER, class), STATIC_BROKER_CONFIG);
     }
     let ask = |cluster: &Snapshot| gate(STAGES[2], None, cluster);
-    assert_needs_acceptance(ask, &cluster, Verdict::Blocked, Waiver::BrokersHaveAuthorizer);
+    assert_needs_acceptance(ask, &cluster, Verdict::Blocked, Waiver::Id("brokers-have-authorizer"));
 }
 
 #[tokio::test(start_paused = true)]

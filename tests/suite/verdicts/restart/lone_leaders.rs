@@ -44,7 +44,7 @@ fn add_lone_leader(snapshot: &mut Snapshot) {
 async fn only_a_stuck_leader_may_interrupt_its_partitions() {
     let mut stuck = follower_that_keeps_up().await;
     add_lone_leader(&mut stuck);
-    let needed_as_follower = ask(&accepting(stuck.clone(), [Waiver::StuckLeaderHandsOver]));
+    let needed_as_follower = ask(&accepting(stuck.clone(), [Waiver::Id("stuck-leader-hands-over")]));
     assert_eq!(
         needed_as_follower.verdict,
         Verdict::NotYet,
@@ -54,11 +54,11 @@ async fn only_a_stuck_leader_may_interrupt_its_partitions() {
     for topics in nodes(&mut stuck, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
         topics.retain_degraded(|partition| partition.leader == 1);
     }
-    assert_needs_acceptance(ask, &stuck, Verdict::Blocked, Waiver::StuckLeaderHandsOver);
+    assert_needs_acceptance(ask, &stuck, Verdict::Blocked, Waiver::Id("stuck-leader-hands-over"));
 
     let mut working = snapshot("metadata-copied").await;
     add_lone_leader(&mut working);
-    let accepted = accepting(working, [Waiver::StuckLeaderHandsOver]);
+    let accepted = accepting(working, [Waiver::Id("stuck-leader-hands-over")]);
     assert_eq!(ask(&accepted).verdict, Verdict::NotYet);
 }
 
@@ -82,7 +82,7 @@ async fn two_stuck_leaders_dont_wait_for_each_other() {
     assert_eq!(health(&stuck).actions[0].nodes, [Broker(1), Broker(2)]);
     for id in [1, 2] {
         let ask = |snapshot: &Snapshot| restart(&[Broker(id)], snapshot);
-        assert_needs_acceptance(ask, &stuck, Verdict::Blocked, Waiver::StuckLeaderHandsOver);
+        assert_needs_acceptance(ask, &stuck, Verdict::Blocked, Waiver::Id("stuck-leader-hands-over"));
     }
 }
 
@@ -108,7 +108,7 @@ async fn accepted_leader_needs_no_new_records_if_its_partition_refuses_them() {
         for topics in nodes(&mut snapshot, NodeKind::Broker).flat_map(|node| &mut node.topics.result) {
             Arc::make_mut(&mut topics.degraded)[0].isr = isr.iter().copied().collect();
         }
-        let accepted = accepting(snapshot.clone(), [Waiver::StuckLeaderHandsOver]);
+        let accepted = accepting(snapshot.clone(), [Waiver::Id("stuck-leader-hands-over")]);
         [snapshot, accepted].map(|it| ask(&it).verdict)
     };
     assert_eq!(with_isr(&[1]), [Verdict::NotYet, Verdict::Complete]);
@@ -140,14 +140,17 @@ async fn only_a_leader_that_refuses_its_followers_may_take_its_partitions_offlin
     let failed = |kind| Outcome::Failed(Error::new(kind, "a reason"));
     for kind in [ErrorKind::TlsWrongHostname, ErrorKind::SaslFailed, ErrorKind::Refused] {
         let cut_off = with_logins(failed(kind), Outcome::Works).await;
-        assert_needs_acceptance(ask, &cut_off, Verdict::Blocked, Waiver::FollowersConnect);
+        assert_needs_acceptance(ask, &cut_off, Verdict::Blocked, Waiver::Id("followers-connect"));
     }
     for (at_itself, at_other) in [
         (Outcome::Works, Outcome::Works),
         (failed(ErrorKind::TimedOut), Outcome::Works),
         (failed(ErrorKind::SaslFailed), failed(ErrorKind::TimedOut)),
     ] {
-        let unproven = accepting(with_logins(at_itself, at_other).await, [Waiver::FollowersConnect]);
+        let unproven = accepting(
+            with_logins(at_itself, at_other).await,
+            [Waiver::Id("followers-connect")],
+        );
         let report = ask(&unproven);
         assert!(!report.verdict.is_yes(), "{}", report.summary);
     }

@@ -161,7 +161,7 @@ impl World {
 
     /// The questions that say yes to the start of this broker.
     fn open_gates(&self, snapshot: &Snapshot, id: NodeId, at_once: Option<usize>) -> Vec<String> {
-        let mut snapshot = accepting(snapshot.clone(), [Waiver::ProcessEnded]);
+        let mut snapshot = accepting(snapshot.clone(), [Waiver::Id("process-ended")]);
         snapshot.expected.at_once = at_once;
         snapshot.expected.any_order = at_once.is_none();
         let node = Some(Broker(id));
@@ -354,7 +354,7 @@ async fn last_in_sync_replica_needs_its_host_or_an_acceptance() {
         let world = after_double_failure(phase, Disk::Whole);
         let ask = |snapshot: &Snapshot| restart(&[Broker(2)], snapshot);
         let elsewhere = observe(&world.cluster).await;
-        assert_needs_acceptance(ask, &elsewhere, Verdict::Unknown, Waiver::LastReplicaOnDisk);
+        assert_needs_acceptance(ask, &elsewhere, Verdict::Unknown, Waiver::Id("last-replica-on-disk"));
         assert_eq!(action_ids(&ask(&elsewhere)), ["ask-on-host", "accept-risk"]);
         assert_eq!(ask(&world.with_own_file(2).await).verdict, Verdict::Complete);
     }

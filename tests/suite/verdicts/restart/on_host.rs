@@ -52,18 +52,18 @@ fn only_for_java() -> Obstacle {
 async fn each_doubt_about_the_host_has_its_own_acceptance() {
     type Edit = fn(&mut Host);
     let cases: [(Waiver, Edit); 4] = [
-        (Waiver::DiskFits, |host| {
+        (Waiver::Id("disk-fits"), |host| {
             host.former_directories.clear();
             host.directories[0].content = DirectoryContent::Obstacle(only_for_java());
         }),
-        (Waiver::FileReadable, |host| {
+        (Waiver::Id("file-readable"), |host| {
             host.user = Some("kafka".to_owned());
             host.unreadable_file = Some(UnreadableFile {
                 obstacle: INSTALLED.to_owned(),
                 purpose: FilePurpose::Unknown,
             });
         }),
-        (Waiver::ListenersOpen, |host| {
+        (Waiver::Id("listeners-open"), |host| {
             host.listeners.push(OwnListener {
                 name: "PLAINTEXT".to_owned(),
                 obstacle: Some(only_for_java()),
@@ -72,7 +72,7 @@ async fn each_doubt_about_the_host_has_its_own_acceptance() {
                 principal_error: None,
             });
         }),
-        (Waiver::NodeLoginWorks, |host| {
+        (Waiver::Id("node-login-works"), |host| {
             host.attempts.push(Attempt {
                 user: None,
                 subject: None,
@@ -86,7 +86,7 @@ async fn each_doubt_about_the_host_has_its_own_acceptance() {
     for (waiver, edit) in cases {
         let mut snapshot = on_host("", edit).await;
         // The running node would rebut the doubt about its own directory.
-        trial(&mut snapshot).is_running = waiver != Waiver::DiskFits;
+        trial(&mut snapshot).is_running = waiver != Waiver::Id("disk-fits");
         assert_needs_acceptance(ask, &snapshot, Verdict::Unknown, waiver);
     }
 }
@@ -94,9 +94,9 @@ async fn each_doubt_about_the_host_has_its_own_acceptance() {
 #[tokio::test(start_paused = true)]
 async fn new_class_needs_an_acceptance() {
     let reporter = on_host("metric.reporters=example.Reporter", |_| ()).await;
-    assert_needs_acceptance(ask, &reporter, Verdict::Unknown, Waiver::PlugInsLoad);
+    assert_needs_acceptance(ask, &reporter, Verdict::Unknown, Waiver::Id("plug-ins-load"));
     let authorizer = on_host("authorizer.class.name=kafka.security.authorizer.AclAuthorizer", |_| ()).await;
-    assert_needs_acceptance(ask, &authorizer, Verdict::Blocked, Waiver::ClientsKeepAccess);
+    assert_needs_acceptance(ask, &authorizer, Verdict::Blocked, Waiver::Id("clients-keep-access"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -113,7 +113,7 @@ async fn secret_that_kafka_hides_needs_an_acceptance() {
     trial(&mut snapshot).is_running = false;
     trial(&mut snapshot).host = Some(Host::default());
     let ask = |snapshot: &Snapshot| gate(STAGES[0], Some(Controller(3001)), snapshot);
-    assert_needs_acceptance(ask, &snapshot, Verdict::Unknown, Waiver::FileFitsCluster);
+    assert_needs_acceptance(ask, &snapshot, Verdict::Unknown, Waiver::Id("file-fits-cluster"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -121,7 +121,7 @@ async fn strict_gate_refuses_a_change_that_the_step_doesnt_need() {
     let mut snapshot = on_host("num.io.threads=16", |_| ()).await;
     assert_eq!(ask(&snapshot).verdict, Verdict::Complete);
     snapshot.expected.is_strict = true;
-    assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::OnlyChangesOfStep);
+    assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::Id("only-changes-of-step"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -137,8 +137,13 @@ async fn file_that_the_process_doesnt_use_is_refused() {
     };
     assert_eq!(ask(&started_with(Some(INSTALLED)).await).verdict, Verdict::Complete);
     let other = started_with(Some("/opt/kafka/server.properties")).await;
-    assert_needs_acceptance(ask, &other, Verdict::Blocked, Waiver::FileInUse);
-    assert_needs_acceptance(ask, &started_with(None).await, Verdict::Unknown, Waiver::FileInUse);
+    assert_needs_acceptance(ask, &other, Verdict::Blocked, Waiver::Id("file-in-use"));
+    assert_needs_acceptance(
+        ask,
+        &started_with(None).await,
+        Verdict::Unknown,
+        Waiver::Id("file-in-use"),
+    );
 }
 
 async fn with_restart_command(target: RestartTarget, link: Option<Link>) -> Snapshot {
@@ -170,7 +175,7 @@ async fn restart_command_must_not_stop_another_server() {
         (Link::UnknownReach("/etc/init.d/kafka".to_owned()), Verdict::Unknown),
     ] {
         let snapshot = with_restart_command(own_service(), Some(link)).await;
-        assert_needs_acceptance(ask, &snapshot, verdict, Waiver::RestartStopsOneNode);
+        assert_needs_acceptance(ask, &snapshot, verdict, Waiver::Id("restart-stops-one-node"));
     }
 }
 
@@ -182,13 +187,13 @@ async fn restart_command_must_reach_the_node() {
     };
     for target in [other_service(), RestartTarget::Missing("kafak.service".to_owned())] {
         let snapshot = with_restart_command(target, None).await;
-        assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::RestartReachesNode);
+        assert_needs_acceptance(ask, &snapshot, Verdict::Blocked, Waiver::Id("restart-reaches-node"));
     }
 
     let link = Link::SameService("zookeeper.service".to_owned());
     let stops_zookeeper = with_restart_command(other_service(), Some(link)).await;
     assert_eq!(closing_checks(&ask(&stops_zookeeper)), ["restart-reaches-node"]);
-    let confirmed = accepting(stops_zookeeper, [Waiver::RestartReachesNode]);
+    let confirmed = accepting(stops_zookeeper, [Waiver::Id("restart-reaches-node")]);
     assert_eq!(closing_checks(&ask(&confirmed)), ["restart-stops-one-node"]);
 }
 
@@ -212,7 +217,7 @@ async fn status_only_reports_a_stray_directory_whose_topic_has_a_new_id() {
     assert_eq!(problems(&report), ["no-replaced-partition"]);
     assert_eq!(report.actions[0].id, "restore-stray-records");
     assert_eq!(report.actions[0].nodes, [1, 2, 3].map(Broker));
-    let accepted = accepting(replaced, [Waiver::NoReplacedPartition]);
+    let accepted = accepting(replaced, [Waiver::Id("no-replaced-partition")]);
     assert_eq!(problems(&ask(&accepted)), [""; 0]);
 }
 
@@ -222,7 +227,7 @@ async fn value_that_only_java_can_check_needs_an_acceptance() {
     let running = format!("{OF_BROKER}listener.security.protocol.map=PLAINTEXT:SSL\nssl.keystore.location=/store\n");
     let mut snapshot = with_file(&cluster, 1, Some(&running), &format!("{running}ssl.protocol=SSLv3"));
     trial(&mut snapshot).host = Some(host(&cluster, 1));
-    assert_needs_acceptance(ask, &snapshot, Verdict::Unknown, Waiver::FileIsValid);
+    assert_needs_acceptance(ask, &snapshot, Verdict::Unknown, Waiver::Id("file-is-valid"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -232,7 +237,7 @@ async fn directory_is_only_dropped_if_a_person_moves_its_data() {
     let moved = with_file(&cluster, 1, Some(OF_BROKER), &next);
     assert_eq!(ask(&moved).verdict, Verdict::Blocked);
     assert_eq!(
-        ask(&accepting(moved, [Waiver::DirectoriesMoved])).verdict,
+        ask(&accepting(moved, [Waiver::Id("directories-moved")])).verdict,
         Verdict::Complete
     );
 }
@@ -244,7 +249,7 @@ async fn disk_of_another_cluster_blocks_the_start() {
             meta.cluster_id = Some("b3RoZXItY2x1c3Rlci1pZA".to_owned());
         }
     });
-    let report = ask(&accepting(snapshot.await, [Waiver::DiskFits]));
+    let report = ask(&accepting(snapshot.await, [Waiver::Id("disk-fits")]));
     assert_eq!(
         (report.verdict, problems(&report)),
         (Verdict::Blocked, vec!["disk-fits"])
@@ -286,7 +291,7 @@ async fn process_that_is_starting_only_restarts_once_a_person_says_that_it_hangs
         process: Some(process),
         ..host(&cluster, 1)
     });
-    assert_needs_acceptance(ask, &snapshot, Verdict::NotYet, Waiver::ProcessSettled);
+    assert_needs_acceptance(ask, &snapshot, Verdict::NotYet, Waiver::Id("process-settled"));
 }
 
 /// The file is written for the voters that the controllers report.
@@ -328,5 +333,5 @@ async fn rollback_only_waits_for_a_process_that_has_the_file_of_its_step() {
     };
     let ask = |snapshot: &Snapshot| rollback(Some(Broker(1)), snapshot);
     assert_eq!(ask(&starting(false)).verdict, Verdict::Complete);
-    assert_needs_acceptance(ask, &starting(true), Verdict::NotYet, Waiver::ProcessSettled);
+    assert_needs_acceptance(ask, &starting(true), Verdict::NotYet, Waiver::Id("process-settled"));
 }

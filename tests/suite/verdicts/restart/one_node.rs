@@ -611,6 +611,6 @@ fn broker_without_a_session_restarts_once_a_person_has_checked_its_connection() 
     }
     let node = [Subject::Broker(1)];
     assert_eq!(closing_checks(&restart(&node, &snapshot)), ["interruptions-checked"]);
-    let checked = accepting(snapshot, [Waiver::BrokerHasSession]);
+    let checked = accepting(snapshot, [Waiver::Id("broker-has-session")]);
     assert_eq!(restart(&node, &checked).verdict, Verdict::Complete);
 }

@@ -304,7 +304,7 @@ async fn printed_acceptances_carry_to_the_end_of_the_migration() {
     keeps_flag.kraft_keeps_flag = true;
     assert_eq!(
         migrate_with_acceptances(keeps_flag).await,
-        Some([Waiver::BrokerFlagOff].into())
+        Some([Waiver::Id("broker-flag-off")].into())
     );
     let mut faults = every_fault();
     // An early finalization only happens after the gate, so the line after the restart rightly ends the play.

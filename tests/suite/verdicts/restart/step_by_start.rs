@@ -110,7 +110,10 @@ async fn absence_of_stopped_brokers_doesnt_forbid_their_start() {
         for stopped in [&[(LAST, Fault::Down)][..], &[(2, Fault::Down), (LAST, Fault::Down)]] {
             let snapshot = observe(&happen(stopped, &in_phase(phase))).await;
             // Only its disk shows the topic ids of the broker that begins the metadata migration.
-            let snapshot = accepting(snapshot, (file == MIGRATION).then_some(Waiver::ReplicasHaveTopicId));
+            let snapshot = accepting(
+                snapshot,
+                (file == MIGRATION).then_some(Waiver::Id("replicas-have-topic-id")),
+            );
             let without_file = restart(&[BROKER], &snapshot);
             assert!(without_file.verdict.is_yes(), "{phase}: {}", without_file.summary);
             let answer = restart(&[BROKER], &with_file(snapshot, LAST, file));

@@ -39,12 +39,16 @@ fn ask(position: usize, id: NodeId, snapshot: &Snapshot) -> Report {
 async fn ask_about_ended(position: usize, id: NodeId, cluster: &Cluster) -> Report {
     let mut snapshot = observe(cluster).await;
     snapshot.expected.any_order = true;
-    snapshot.expected.accepted.insert(Waiver::ProcessEnded);
+    snapshot.expected.accepted.insert(Waiver::Id("process-ended"));
     let answer = ask(position, id, &snapshot);
     if cluster.is_listening(id) || closing_checks(&answer) != ["replica-ids-visible"] {
         return answer;
     }
-    ask(position, id, &accepting(snapshot, [Waiver::ReplicasHaveTopicId]))
+    ask(
+        position,
+        id,
+        &accepting(snapshot, [Waiver::Id("replicas-have-topic-id")]),
+    )
 }
 
 fn first_action(report: &Report) -> (&str, &[Subject]) {
@@ -124,7 +128,7 @@ async fn start_of_two(are_neighbours: bool, at_once: Option<usize>) -> Report {
     }
     let mut snapshot = observe(&happen(&[(1, Down), (2, Down)], &cluster)).await;
     snapshot.expected.at_once = at_once;
-    snapshot.expected.accepted.insert(Waiver::ProcessEnded);
+    snapshot.expected.accepted.insert(Waiver::Id("process-ended"));
     ask(2, 2, &snapshot)
 }
 
@@ -142,16 +146,16 @@ async fn stopped_brokers_only_start_together_if_they_can_be_one_round() {
 async fn start_that_begins_the_metadata_migration_needs_the_topic_ids_on_its_disk() {
     let before = in_phase("broker-2-in-migration-mode");
     let stopped = happen(&[(3, Down)], &before);
-    let elsewhere = accepting(observe(&stopped).await, [Waiver::ProcessEnded]);
+    let elsewhere = accepting(observe(&stopped).await, [Waiver::Id("process-ended")]);
     let of_restart = restart(&[Subject::Broker(3)], &elsewhere);
     for closed in [ask(1, 3, &elsewhere), of_restart] {
         assert_eq!(closing_checks(&closed), ["replica-ids-visible"], "{}", closed.summary);
-        assert!(printed_acceptances(&closed).contains(&Waiver::ReplicasHaveTopicId));
+        assert!(printed_acceptances(&closed).contains(&Waiver::Id("replicas-have-topic-id")));
     }
     let mut with_flag = before;
     with_flag.restart_broker(3, Mode::Migration);
     let with_disk = on_host(elsewhere.clone(), 3, &with_flag, &stopped);
-    for snapshot in [with_disk, accepting(elsewhere, [Waiver::ReplicasHaveTopicId])] {
+    for snapshot in [with_disk, accepting(elsewhere, [Waiver::Id("replicas-have-topic-id")])] {
         assert_eq!(ask(1, 3, &snapshot).verdict, Verdict::Complete);
     }
 }

@@ -301,7 +301,7 @@ async fn defective_and_unknown_releases_are_named() {
         |it| judge("4.2.0", it),
         &snapshot,
         Verdict::Blocked,
-        Waiver::ReleaseSound,
+        Waiver::Id("release-sound"),
     );
     let report = judge("4.2", &snapshot);
     assert_eq!(report.verdict, Verdict::Complete, "{}", report.summary);
@@ -575,7 +575,7 @@ async fn upgrade_is_finalized_once_all_nodes_run_the_new_release() {
     );
     assert!(report.actions[0].loss.is_irreversible());
     assert!(mentions_old_clients(&report));
-    snapshot.expected.accepted.insert(Waiver::OldClients);
+    snapshot.expected.accepted.insert(Waiver::Id("old-clients"));
     assert!(!mentions_old_clients(&finalize(&snapshot)));
     assert!(
         report.actions[0].command_lines()[0].ends_with("upgrade --release-version 4.4"),
@@ -797,7 +797,7 @@ async fn java_of_the_process_closes_the_gate_until_it_is_accepted() {
         problems(&judge("4.0", &snapshot)).contains(&"java-supported")
     };
     assert!(is_refused("11.0.22", None) && is_refused("1.8.0_402", None));
-    assert!(!is_refused("17.0.15", None) && !is_refused("11.0.22", Some(Waiver::JavaSupported)));
+    assert!(!is_refused("17.0.15", None) && !is_refused("11.0.22", Some(Waiver::Id("java-supported"))));
 }
 
 #[tokio::test(start_paused = true)]
