@@ -5,6 +5,5 @@ pub mod changes;
 pub(crate) mod checks;
 mod comparison;
 pub mod gate;
-mod losses;
 mod partition_states;
 pub mod signals;

@@ -5,6 +5,8 @@ pub mod commands;
 pub mod differences;
 pub mod dual_write;
 pub mod identity;
+pub mod lag;
+pub(crate) mod losses;
 pub mod obstacles;
 pub mod sessions;
 pub(crate) mod switch;

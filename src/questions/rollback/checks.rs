@@ -7,7 +7,6 @@ use crate::facts::mode::{BROKER_MODE, any_in_mode, is_on_zookeeper};
 use crate::facts::proposal::Stop;
 use crate::facts::rollback_step::needs_migration_mode;
 use crate::facts::statements::{is_given_up, is_restart_forced};
-use crate::questions::rollback::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::questions::rollback::signals::{
     BROKER_RUNS, CONTROLLERS_STOPPED, MIGRATION_ZNODE_UNCHANGED, ROLLBACK_STEP_KNOWN, ROLLING_RESTART_POSSIBLE,
     STATE_FOR_ROLLBACK, STOP_CONFIRMED, TURN_TO_GO_BACK, WITHOUT_KRAFT_CONTROLLER, are_kraft_brokers_stuck,
@@ -24,6 +23,7 @@ use crate::rules::quorum::leader::LEADER_STAYS;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::turn::{own_order, turn_check};
 use crate::rules::settings::zookeeper_mode::{return_to_migration_mode, return_to_zookeeper};
+use crate::rules::zookeeper::losses::{LATER_CHANGES_LOST, SAVE_CHANGES};
 use crate::rules::zookeeper::sessions::{BROKER_HAS_SESSION, RENEW_TOGETHER};
 
 /// This check keeps the gate from opening while the next step of the rollback is unknown.

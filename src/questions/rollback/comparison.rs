@@ -7,10 +7,10 @@ use crate::engine::gate::GateQuery;
 use crate::engine::problems::add_new;
 use crate::probe::snapshot::content::{Item, Kind};
 use crate::questions::migration::comparison::comparison_with_zookeeper;
-use crate::questions::rollback::losses::HAS_TOPICS;
 use crate::report::Verdict;
 use crate::report::comparison::{Comparison, Counterpart, Difference};
 use crate::rules::content::{ServedTopics, State, served_topics, with_zookeeper};
+use crate::rules::zookeeper::losses::HAS_TOPICS;
 
 /// The topics of the brokers stand in for a metadata log that can't be read, and add to one that the brokers have left.
 pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {

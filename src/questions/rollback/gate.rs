@@ -15,10 +15,6 @@ use crate::questions::rollback::checks::{
     ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
 };
 use crate::questions::rollback::comparison::comparison;
-use crate::questions::rollback::losses::{
-    CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NO_ACCESS_RETURNS,
-    NO_RETENTION_RETURNS, NOT_RESTORED, NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
-};
 use crate::questions::rollback::partition_states::{HAS_EPOCHS, REPLICAS_CAUGHT_UP};
 use crate::questions::rollback::signals::{
     BACK_WITH_FILE, ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
@@ -38,6 +34,10 @@ use crate::rules::topics::ids::ZOOKEEPER_HAS_TOPIC_IDS;
 use crate::rules::zookeeper::availability::ZOOKEEPER_NEEDED;
 use crate::rules::zookeeper::differences::DELETED_COMES_BACK;
 use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
+use crate::rules::zookeeper::losses::{
+    CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NO_ACCESS_RETURNS,
+    NO_RETENTION_RETURNS, NOT_RESTORED, NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
+};
 use crate::rules::zookeeper::switch::ACCESS_COMPARED_IN_ROLLBACK;
 
 pub static GATE: Gate = Gate {

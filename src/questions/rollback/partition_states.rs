@@ -6,13 +6,13 @@ use crate::facts::control::is_controlled_by;
 use crate::facts::statements::to_pass_on;
 use crate::framework::tool_command::{Input, Rewrite, WRITES_MAX};
 use crate::probe::snapshot::content::{OutdatedState, PartitionState, StateZnode};
-use crate::questions::rollback::signals::MISSING_IN_ZOOKEEPER;
 use crate::rules::commands::is_topic_name;
 use crate::rules::content::{have_writes_stopped, with_zookeeper, zookeeper_content};
 use crate::rules::manual_steps::{PARTITION_STATE, TOPICS};
 use crate::rules::prelude::*;
 use crate::rules::replicas::in_sync::{CATCHING_UP, WAIT_FOR_REPLICAS};
 use crate::rules::zookeeper::commands::{zookeeper_login, zookeeper_shell};
+use crate::rules::zookeeper::lag::MISSING_IN_ZOOKEEPER;
 
 pub(super) const HAS_EPOCHS: Check = check(Definition {
     id: "zookeeper-has-epochs",

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use crate::facts::brokers::{self, ANSWERS_AS_BROKER, REPORTED_CONTROLLER};
+use crate::facts::brokers::{ANSWERS_AS_BROKER, REPORTED_CONTROLLER};
 use crate::facts::control::is_controlled_by;
 use crate::facts::course::RollbackStep;
 use crate::facts::generation;
-use crate::facts::leadership::LIVE_LEADER;
 use crate::facts::life::seems_out_of_service;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, any_in_mode};
@@ -15,17 +14,18 @@ use crate::facts::standing::{is_fenced, is_shutting_down};
 use crate::facts::statements::{are_controllers_given_up, are_znodes_read_by_hand, is_given_up, is_restart_forced};
 use crate::facts::values::ReportedController;
 use crate::facts::view::earlier;
-use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
+use crate::facts::zookeeper::{LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::model::Generation;
 use crate::rules::brokers::old_metadata::MISSES_UPDATES;
-use crate::rules::content::{have_writes_stopped, with_zookeeper};
+use crate::rules::content::have_writes_stopped;
 use crate::rules::prelude::*;
-use crate::rules::quorum::elections::{REPEATED_ELECTIONS, stable_log};
+use crate::rules::quorum::elections::REPEATED_ELECTIONS;
 use crate::rules::restarts::turn::{queue, registered_brokers, turn, zookeeper_brokers};
 use crate::rules::server_file::NextFile;
 use crate::rules::topics::reported::out_of_sync;
 use crate::rules::zookeeper::dual_write::is_in_large_change;
+use crate::rules::zookeeper::lag::{METADATA_LOST, lag_behind_brokers};
 
 pub const ROLLBACK_STEP_KNOWN: Signal<bool> = signal("next step in a rollback", |view, _| {
     rollback_step(view)?;
@@ -73,55 +73,6 @@ pub const STATE_FOR_ROLLBACK: Signal<ZkMigrationState> = signal("ZkMigrationStat
         None if is_lost => unknown(ErrorKind::NotLoaded, METADATA_LOST, None),
         None => state,
     }
-});
-
-const METADATA_LOST: &str = "the controllers have lost their metadata log";
-
-/// How many records ZooKeeper is behind the KRaft brokers. `None` without a KRaft broker, or if `/migration` has no
-/// offset.
-fn lag_behind_brokers(view: &ClusterView<'_>) -> Option<u64> {
-    let written = znodes(view, "/migration").ok()?.0.written_offset()?;
-    let applied = view
-        .known_brokers
-        .iter()
-        .filter_map(|id| Some(brokers::applied(view, *id).ok()?.value))
-        .max()?;
-    Some(u64::try_from(applied.saturating_sub(written)).unwrap_or(0))
-}
-
-/// Whether ZooKeeper has every change that the KRaft brokers have applied. Only an election can be missing then.
-pub(super) fn is_zookeeper_current(view: &ClusterView<'_>) -> Truth {
-    DUAL_WRITE_ACTIVE
-        .truth(view, Subject::Quorum)
-        .or(|| lag_behind_brokers(view).map(|lag| lag == 0).into())
-}
-
-/// Whether the brokers may have got changes from the controllers that ZooKeeper doesn't have.
-pub(super) fn are_changes_at_stake(view: &ClusterView<'_>) -> bool {
-    let is_running = view.any_responds(NodeKind::Controller);
-    if view.declared.controllers_stopped && !is_running {
-        return false;
-    }
-    let is_waiting = view.log_shows(|log| log.records.awaits_migration()).is_proven()
-        && !MIGRATION_ZNODE_LEFT.truth(view, Subject::Quorum).is_proven();
-    any_in_mode(view, BrokerMode::Kraft).is_proven()
-        || !is_waiting && !is_controlled_by(view, Control::Broker).is_proven()
-}
-
-/// True if both the metadata log and ZooKeeper were read, and otherwise unknown. The signal is never false.
-pub const BOTH_SIDES_READ: Signal<bool> = signal("metadata log and ZooKeeper", |view, _| {
-    let (_, evidence) = znodes(view, "/migration")?;
-    // Metrics can replace a log that this user isn't allowed to read, but only in snapshots without the content.
-    if view.probe.content.is_none() {
-        view.live_leader()?;
-        // This is unknown if only the brokers report the leader.
-        LIVE_LEADER.read(view, Subject::Quorum)?;
-    } else if stable_log(view)?.records.awaits_migration() {
-        return unknown(ErrorKind::NotLoaded, METADATA_LOST, evidence);
-    } else {
-        with_zookeeper(view)?;
-    }
-    measured(true, evidence)
 });
 
 /// If a rolling restart is impossible, the example of the measurement gives the reason.
@@ -212,19 +163,6 @@ pub const BROKER_RUNS: Signal<bool> = signal("running broker", |view, subject| {
         ANSWERS_AS_BROKER.read(view, subject)
     }
 });
-
-/// Counts only records that were already committed in the first probe, at least a second ago.
-pub const MISSING_IN_ZOOKEEPER: Signal<u64> =
-    signal("number of metadata changes that ZooKeeper doesn't have", |view, _| {
-        let (znodes, evidence) = znodes(view, "/migration")?;
-        let committed = earlier(view)?
-            .live_leader()?
-            .quorum_info
-            .high_watermark
-            .saturating_sub(1);
-        let written = znodes.migration.and_then(|znode| znode.offset).unwrap_or(-1);
-        measured(u64::try_from(committed.saturating_sub(written)).unwrap_or(0), evidence)
-    });
 
 /// Every controller that a broker knows refuses connections, or has no DNS record. A timeout proves nothing.
 pub const CONTROLLERS_STOPPED: Signal<bool> = signal("stopped controllers", |view, _| controllers_stopped(view));

@@ -3,9 +3,6 @@
 use crate::facts::control::{all_follow_quorum, must_give_up_controllers};
 use crate::facts::mode::any_in_mode;
 use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
-use crate::questions::rollback::signals::{
-    BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER, are_changes_at_stake, is_zookeeper_current,
-};
 use crate::rules::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
 use crate::rules::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS, TOPIC_ZNODES, TOPICS};
 use crate::rules::prelude::*;
@@ -13,14 +10,15 @@ use crate::rules::replicas::in_sync::UNDER_REPLICATED;
 use crate::rules::replicas::reassignments::NO_REASSIGNMENT;
 use crate::rules::zookeeper::differences::ZOOKEEPER_HAS_CONTENT;
 use crate::rules::zookeeper::dual_write::{WAIT_FOR_ZOOKEEPER, ZOOKEEPER_GETS_CHANGES};
+use crate::rules::zookeeper::lag::{BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER, are_changes_at_stake, is_zookeeper_current};
 use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
 use crate::rules::zookeeper::switch::{SAME_ACCESS_IN_ROLLBACK, SAME_RETENTION_IN_ROLLBACK};
 
-pub(super) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later \
+pub(crate) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later \
     changes of topics, settings, ACLs, quotas and partition leaders are lost.";
 
 /// The other checks of this module need what this one requires.
-pub(super) const ZOOKEEPER_COMPARED: Check = check(Definition {
+pub(crate) const ZOOKEEPER_COMPARED: Check = check(Definition {
     id: "zookeeper-compared",
     scope: Quorum,
     span: Span::Only(Moment::Rollback),
@@ -43,7 +41,7 @@ pub(super) const ZOOKEEPER_COMPARED: Check = check(Definition {
 .acceptable(Risk::of_doubt(Loss::Data, LATER_CHANGES_LOST));
 
 /// Replaces every repair that needs the controllers, once they must not take over again.
-pub(super) const SAVE_CHANGES: Remedy = Remedy::new(
+pub(crate) const SAVE_CHANGES: Remedy = Remedy::new(
     "save-changes",
     "Don't start or restart the controllers, because they would undo later changes. If you need \
      what ZooKeeper lacks, copy it while the brokers still serve it.",
@@ -55,14 +53,14 @@ pub(super) const SAVE_CHANGES: Remedy = Remedy::new(
 const BLOCKS: Failure = Failure::Blocker(Severity::Error);
 
 /// This risk can't be accepted, because the repair needs no more than the rollback does, and loses nothing.
-pub(super) const NOT_RESTORED: Check = ZOOKEEPER_NOT_RESTORED.when(&BROKERS_FOLLOW_QUORUM);
+pub(crate) const NOT_RESTORED: Check = ZOOKEEPER_NOT_RESTORED.when(&BROKERS_FOLLOW_QUORUM);
 
 static BROKERS_FOLLOW_QUORUM: Condition =
     applies("while all running brokers follow the KRaft controllers", |view, _| {
         measured(all_follow_quorum(view).is_proven(), None)
     });
 
-pub(super) const CAN_STORE: Check = Check {
+pub(crate) const CAN_STORE: Check = Check {
     failure: BLOCKS,
     ..ZOOKEEPER_CAN_STORE
 }
@@ -70,7 +68,7 @@ pub(super) const CAN_STORE: Check = Check {
 .when(&ANY_COMPARISON)
 .acceptable(Risk::of_failure(Loss::Data, "What ZooKeeper can't store is lost."));
 
-pub(super) const HAS_PARTITIONS: Check = Check {
+pub(crate) const HAS_PARTITIONS: Check = Check {
     failure: BLOCKS,
     ..ZOOKEEPER_HAS_PARTITIONS
 }
@@ -81,7 +79,7 @@ pub(super) const HAS_PARTITIONS: Check = Check {
 ));
 
 /// This check also fails during a large change, because an unconfirmed result would skip it.
-pub(super) const DUAL_WRITE_CONTINUES: Check = Check {
+pub(crate) const DUAL_WRITE_CONTINUES: Check = Check {
     failure: BLOCKS,
     assertion: DUAL_WRITE_ACTIVE.is(true),
     ..ZOOKEEPER_GETS_CHANGES
@@ -91,7 +89,7 @@ pub(super) const DUAL_WRITE_CONTINUES: Check = Check {
 .optional()
 .acceptable(Risk::of_failure(Loss::Data, LATER_CHANGES_LOST));
 
-pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
+pub(crate) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
     id: "zookeeper-has-changes",
     scope: Quorum,
     span: Span::Only(Moment::Rollback),
@@ -109,7 +107,7 @@ pub(super) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
 .when(&WRITES_CONTINUE)
 .never("Don't stop the controllers before that, because new topics would be lost.");
 
-pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
+pub(crate) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
     .unless(must_give_up_controllers, SAVE_CHANGES)
     .when(&CONTENT_COMPARED)
     .acceptable(Risk::of_failure(
@@ -117,12 +115,12 @@ pub(super) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
         "Everything that the comparison lists as missing or different in ZooKeeper is lost.",
     ));
 
-pub(super) const NO_ACCESS_RETURNS: Check = SAME_ACCESS_IN_ROLLBACK.unless(must_give_up_controllers, SAVE_CHANGES);
+pub(crate) const NO_ACCESS_RETURNS: Check = SAME_ACCESS_IN_ROLLBACK.unless(must_give_up_controllers, SAVE_CHANGES);
 
-pub(super) const NO_RETENTION_RETURNS: Check =
+pub(crate) const NO_RETENTION_RETURNS: Check =
     SAME_RETENTION_IN_ROLLBACK.unless(must_give_up_controllers, SAVE_CHANGES);
 
-pub(super) const HAS_TOPICS: Check = check(Definition {
+pub(crate) const HAS_TOPICS: Check = check(Definition {
     id: "zookeeper-has-topics",
     scope: Quorum,
     span: Span::Only(Moment::Rollback),
@@ -149,7 +147,7 @@ pub(super) const HAS_TOPICS: Check = check(Definition {
 ));
 
 /// If ZooKeeper has missed that a replica fell behind, that replica can become the leader.
-pub(super) const KNOWS_REPLICAS: Check = check(Definition {
+pub(crate) const KNOWS_REPLICAS: Check = check(Definition {
     id: "zookeeper-knows-replicas",
     scope: Quorum,
     span: Span::Only(Moment::Rollback),
@@ -175,7 +173,7 @@ pub(super) const KNOWS_REPLICAS: Check = check(Definition {
     "These partitions can lose the records that were acknowledged after {since}.",
 ));
 
-pub(super) const NOTHING_IS_REASSIGNED: Check = NO_REASSIGNMENT.when(&COMPARED).acceptable(Risk::of_both(
+pub(crate) const NOTHING_IS_REASSIGNED: Check = NO_REASSIGNMENT.when(&COMPARED).acceptable(Risk::of_both(
     Loss::Data,
     "A reassignment doesn't continue on ZooKeeper, so its partitions keep the old and the new replicas.",
 ));
