@@ -5,10 +5,12 @@
 pub(crate) mod accepted;
 pub mod assertion;
 pub mod brokers;
+pub mod change;
 pub mod cluster;
 pub mod control;
 pub mod controller;
 pub mod course;
+pub mod data;
 pub mod direction;
 pub mod evidence;
 pub mod gauge;

@@ -43,6 +43,7 @@ use crate::rules::guards::GUARDS;
 use crate::rules::health::health_checks;
 use crate::rules::lasting::lasting_checks;
 use crate::rules::notices::NOTICES;
+use crate::rules::protective::PROTECTIVE;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::interruptions::STOP_NOTICES;
 use crate::rules::restarts::start::START_CHECKS;
@@ -116,7 +117,7 @@ pub(crate) fn every_variant() -> impl Iterator<Item = &'static Check> {
     let of_steps = every_step().flat_map(|step| {
         step.done
             .iter()
-            .chain(step.checks)
+            .chain(step.own_checks())
             .chain(step.turn.iter().flat_map(|turn| turn.checks()))
     });
     let before_stops = every_step().flat_map(Step::stop_checks).map(|it| it.check);
@@ -131,6 +132,7 @@ pub(crate) fn every_variant() -> impl Iterator<Item = &'static Check> {
     let others = others
         .into_iter()
         .chain(START_CHECKS)
+        .chain(PROTECTIVE)
         .chain(server_file::GROUPS.into_iter().flatten());
     of_stages
         .chain(NODE_CHECKS)

@@ -1,7 +1,7 @@
 //! What kraft-check knows about Kafka, with a folder for each subject.
 //!
-//! A rule has its check, its signal and its remedy in one file. `health.rs`, `guards.rs`, `lasting.rs` and `notices.rs`
-//! list the rules that questions get without asking for them.
+//! A rule has its check, its signal and its remedy in one file. `health.rs`, `guards.rs`, `lasting.rs`, `protective.rs`
+//! and `notices.rs` list the rules that questions get without asking for them.
 
 pub mod brokers;
 pub mod cluster_id;
@@ -17,6 +17,7 @@ pub mod manual_steps;
 pub mod migration;
 pub mod notices;
 pub(crate) mod prelude;
+pub mod protective;
 pub mod purposes;
 pub mod quorum;
 pub mod replicas;

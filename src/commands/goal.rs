@@ -401,7 +401,7 @@ impl Goal {
         match &self.question {
             Question::Gate(gate, _) => {
                 let of_file = self.file.as_ref().map_or(ContentPlan::Never, ServerFile::content_plan);
-                gate.content.max(of_since).max(of_file)
+                gate.content().max(of_since).max(of_file)
             }
             Question::Stage {
                 stage,

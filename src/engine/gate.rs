@@ -7,6 +7,7 @@ use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::conclusion::ColdStart;
 use crate::engine::evaluator::Evaluator;
 use crate::facts::accepted::Accepted;
+use crate::facts::data::Data;
 use crate::facts::outages::Outage;
 use crate::facts::proposal::{Proposal, Stop};
 use crate::facts::roles::roles;
@@ -44,8 +45,8 @@ pub struct Gate {
     pub depth: Depth,
     /// The chapter of Kafka's documentation about the step.
     pub documentation: Option<&'static str>,
-    /// When the gate needs the topics, settings, ACLs and quotas.
-    pub content: ContentPlan,
+    /// What the answer shows, although no check reads it.
+    pub shows: Option<Data>,
     /// The stage that the step leads to. Reports show how far it is.
     pub stage: Option<&'static Stage>,
     /// Returns what no check can express. The argument is the verdict of the checks.
@@ -138,7 +139,7 @@ impl Gate {
             parameter: Parameter::None,
             depth: Depth::Health,
             documentation: documentation::OPERATIONS,
-            content: ContentPlan::Never,
+            shows: None,
             stage: None,
             addendum: |_, _| Addendum::default(),
             warns_while: None,
@@ -147,6 +148,13 @@ impl Gate {
             cold_start: None,
             unattended_start: |_, _| None,
         }
+    }
+
+    /// When the gate needs the topics, settings, ACLs and quotas for one of its steps.
+    pub(crate) fn content(&self) -> ContentPlan {
+        let checks = self.steps.all().iter().flat_map(|step| step.own_checks());
+        let data = checks.filter_map(|check| check.reads).chain(self.shows);
+        data.map(Data::plan).max().unwrap_or(ContentPlan::Never)
     }
 
     /// Whether the step starts a node, whose file `--server-properties` can name.

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::facts::assertion::Assertion;
+use crate::facts::change::Change;
+use crate::facts::data::Data;
 use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
 use crate::framework::cause::Cause;
@@ -84,6 +86,8 @@ pub struct Check {
     pub risk: Option<Risk>,
     pub last_known: Option<LastKnown>,
     pub excuse: Excuse,
+    pub protects: &'static [Change],
+    pub reads: Option<Data>,
 }
 
 /// How a summary counts a broker that doesn't respond. The verdict still needs the response of that broker.
@@ -135,6 +139,8 @@ pub(crate) const fn check(definition: Definition) -> Check {
         risk: None,
         last_known: None,
         excuse: Excuse::Nothing,
+        protects: &[],
+        reads: None,
     }
 }
 
@@ -178,6 +184,20 @@ impl Check {
     pub(crate) const fn advises_on_doubt(self) -> Self {
         Self {
             advises_on_doubt: true,
+            ..self
+        }
+    }
+
+    /// Names the changes whose lasting harm the check prevents. Every question that permits one of them evaluates the
+    /// check, once it is in `rules/protective.rs`.
+    pub(crate) const fn protects(self, protects: &'static [Change]) -> Self {
+        Self { protects, ..self }
+    }
+
+    /// Lets the probe of a gate read this data.
+    pub(crate) const fn reads(self, data: Data) -> Self {
+        Self {
+            reads: Some(data),
             ..self
         }
     }

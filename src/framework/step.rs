@@ -2,6 +2,7 @@
 
 use strum::{Display, VariantArray};
 
+use crate::facts::change::Change;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
@@ -90,7 +91,9 @@ pub struct Step {
     pub text: &'static str,
     /// The stage that must be complete first. While it isn't, the gate advises the steps towards it, in their order.
     pub after: Option<&'static Stage>,
-    /// What must be right in addition to `after`, health and the guards.
+    /// What the step changes. It gets the checks that protect these changes.
+    pub makes: &'static [Change],
+    /// What must be right in addition to these, to `after`, health and the guards.
     pub checks: &'static [Check],
     /// What must also be right once a node is about to stop, in groups. Empty if the step stops no node.
     pub stop_checks: &'static [&'static [StopCheck]],
@@ -124,6 +127,7 @@ impl Step {
         Self {
             text,
             after: None,
+            makes: &[],
             checks: &[],
             stop_checks: &[],
             done: &[],
@@ -136,11 +140,6 @@ impl Step {
             start: None,
             takes: |_, _| None,
         }
-    }
-
-    /// Whether the step lists the check itself. Its other requirements come from health and from the earlier stage.
-    pub(crate) fn lists(&self, check: &Check) -> bool {
-        self.checks.iter().any(|own| own.id == check.id)
     }
 
     /// Whether the step builds on controllers that don't exist yet.

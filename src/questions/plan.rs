@@ -119,7 +119,7 @@ fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<Chec
     );
     let mut results = evaluator.evaluate(required.clone());
     let lasting = lasting_checks().filter(|check| check.span.may_apply(&evaluator.view));
-    let others = later.iter().flat_map(|step| step.checks).chain(lasting);
+    let others = later.iter().flat_map(|step| step.own_checks()).chain(lasting);
     let others = unique(others.filter(|check| required.iter().all(|known| known.id != check.id)));
     results.extend(evaluator.results(others).into_iter().filter(is_obstacle));
     results

@@ -7,6 +7,7 @@
 use crate::engine::absence::is_excusable;
 use crate::engine::check_result::CheckResult;
 use crate::engine::gate::GateQuery;
+use crate::facts::change::Change;
 use crate::facts::control::is_controlled_by;
 use crate::facts::course::Sign;
 use crate::facts::mode::{all_in_mode, any_in_mode};
@@ -14,7 +15,6 @@ use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::report::UnattendedStart;
 use crate::rules::prelude::*;
 use crate::rules::restarts::harms::metadata_is_lost;
-use crate::rules::restarts::step_by_start::StepByStart;
 use crate::rules::server_file::NextFile;
 
 /// `None` unless the question has the file of its node.
@@ -50,14 +50,12 @@ fn drops_replicas(file: NextFile<'_, '_>, view: &ClusterView<'_>) -> bool {
 /// Kafka only migrates the metadata once all brokers run, so only the start of the last one begins that.
 fn takes_step(node: Subject, view: &ClusterView<'_>) -> bool {
     let mut brokers = view.known_brokers.iter().copied().chain(view.brokers_with_replicas());
-    match (node, StepByStart::of(node, view)) {
-        (Subject::Broker(id), Some(StepByStart::BeginsMigration)) => {
-            brokers.all(|other| other == id || !view.life(Subject::Broker(other)).seems_stopped())
-        }
-        (Subject::Broker(_), Some(StepByStart::MovesToKraft)) => true,
-        // The gate already ignores what a quorum without a leader can't report.
-        _ => false,
-    }
+    // The gate already ignores what a quorum without a leader can't report.
+    let Subject::Broker(id) = node else { return false };
+    Change::of_start(node, view).into_iter().any(|change| match change {
+        Change::BeginsMigration => brokers.all(|it| it == id || !view.life(Subject::Broker(it)).seems_stopped()),
+        _ => true,
+    })
 }
 
 /// Whether a person might have stopped the controllers for a rollback.

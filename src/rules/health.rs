@@ -163,6 +163,6 @@ impl Step {
             .copied()
             .collect();
         let of_stage = self.after.into_iter().flat_map(|stage| stage.checks);
-        unique(of_stage.chain(self.checks).chain(health_checks_except(&omitted)))
+        unique(of_stage.chain(self.own_checks()).chain(health_checks_except(&omitted)))
     }
 }

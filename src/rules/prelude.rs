@@ -1,5 +1,7 @@
 //! The words in which every rule is written. A rule imports a particular fact, check or remedy by its name.
 
+pub(crate) use crate::facts::change::Change;
+pub(crate) use crate::facts::data::Data;
 pub(crate) use crate::facts::evidence::Evidence;
 pub(crate) use crate::facts::node::Life;
 pub(crate) use crate::facts::period::Period;

@@ -2,6 +2,7 @@
 
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
+use crate::facts::change::Change;
 use crate::facts::cluster::DECLARED;
 use crate::facts::control::{has_broker_taken_over, is_controlled_by};
 use crate::facts::course::Sign;
@@ -30,7 +31,6 @@ use crate::rules::restarts::outages::{
 };
 use crate::rules::restarts::permission::gate_restart;
 use crate::rules::restarts::start_obstacles::{if_start_fails, obstacles};
-use crate::rules::restarts::step_by_start::StepByStart;
 use crate::rules::restarts::transition::{WAIT_FOR_PROCESS, end_process_first};
 use crate::rules::zookeeper::availability::START_ZOOKEEPER;
 
@@ -123,7 +123,7 @@ fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
         action.when = Some(When::DiskIntact);
     }
     let mut gated = action.nodes.clone();
-    gated.retain(|node| matches!(node, Subject::Broker(_)) && StepByStart::of(*node, view).is_some());
+    gated.retain(|node| matches!(node, Subject::Broker(_)) && !Change::of_start(*node, view).is_empty());
     action.only_if = (!gated.is_empty()).then(|| gate_restart(&gated));
     Some(for_outages(action, &down))
 }

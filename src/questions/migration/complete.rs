@@ -104,7 +104,7 @@ pub(crate) fn can_precede_migration(stage: &Stage) -> bool {
 
 /// Warns of the failed checks that only the gate has. Health warns of those that last.
 fn obstacles_of_migration(view: &ClusterView<'_>) -> Vec<Warning> {
-    let checks = ENTER_MIGRATION.checks.iter();
+    let checks = ENTER_MIGRATION.own_checks().into_iter();
     checks
         .filter(|check| check.span == Span::Only(Moment::Entry))
         .filter_map(|check| lasting::warning(check, "gate brokers-in-migration", view))

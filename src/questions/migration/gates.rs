@@ -9,7 +9,6 @@ use crate::facts::cluster::{cluster_ids, required_cluster_id};
 use crate::facts::control::sets_up_controller;
 use crate::facts::course::Sign;
 use crate::facts::mode::ZK_MIGRATION_READY;
-use crate::probe::ContentPlan;
 use crate::questions::migration::comparison::comparison_with_zookeeper;
 use crate::questions::migration::direction::mention_rollback;
 use crate::questions::migration::next_step::{provision, steps_towards};
@@ -24,7 +23,6 @@ use crate::rules::prelude::*;
 pub static QUORUM_PROVISIONED: Gate = Gate {
     stage: Some(&quorum_provisioned::QUORUM_PROVISIONED),
     starts_controllers: true,
-    content: ContentPlan::BeforeMigration,
     documentation: documentation::MIGRATION,
     ..Gate::new(
         "gate:quorum-provisioned",
@@ -67,7 +65,6 @@ fn runs_in_cluster(view: &ClusterView<'_>, controller: Subject) -> Option<String
 pub static BROKERS_IN_MIGRATION: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),
     stage: Some(&brokers_in_migration::BROKERS_IN_MIGRATION),
-    content: ContentPlan::BeforeMigration,
     documentation: documentation::MIGRATION,
     ..Gate::new("gate:brokers-in-migration", Steps::One(&ENTER_MIGRATION), restarts)
 };
@@ -75,7 +72,6 @@ pub static BROKERS_IN_MIGRATION: Gate = Gate {
 pub static BROKERS_MIGRATED: Gate = Gate {
     parameter: Parameter::Turn(Scope::ExpectedBrokers),
     stage: Some(&brokers_migrated::BROKERS_MIGRATED),
-    content: ContentPlan::DuringDualWrite,
     addendum: comparison_with_zookeeper,
     documentation: documentation::MIGRATION,
     ..Gate::new("gate:brokers-migrated", Steps::One(&RUN_KRAFT), restarts)
@@ -84,7 +80,7 @@ pub static BROKERS_MIGRATED: Gate = Gate {
 pub static FINALIZED: Gate = Gate {
     parameter: Parameter::Turn(Scope::Voters),
     stage: Some(&finalized::FINALIZED),
-    content: ContentPlan::DuringDualWrite,
+    shows: Some(Data::BothSides),
     addendum: comparison_with_zookeeper,
     documentation: documentation::MIGRATION,
     ..Gate::new("gate:finalized", Steps::One(&FINALIZE), restarts)

@@ -8,14 +8,17 @@ use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::brokers_migrated::RUN_KRAFT;
 use crate::report::action::Action;
 use crate::rules::prelude::*;
+use crate::rules::restarts::old_file::{SHOW_OLD_FILE, start_without};
 use crate::rules::restarts::permission::gate_restart;
-use crate::rules::restarts::step_by_start::{SHOW_OLD_FILE, StepByStart};
 
 pub(crate) fn step_by_start(view: &ClusterView<'_>, node: Subject) -> Option<&'static Step> {
-    match StepByStart::of(node, view)? {
-        StepByStart::BeginsMigration => Some(&ENTER_MIGRATION),
-        StepByStart::MovesToKraft => Some(&RUN_KRAFT),
-    }
+    Change::of_start(node, view)
+        .into_iter()
+        .find_map(|change| match change {
+            Change::BeginsMigration => Some(&ENTER_MIGRATION),
+            Change::LeavesZookeeper => Some(&RUN_KRAFT),
+            _ => None,
+        })
 }
 
 /// The results that forbid the start of this node.
@@ -28,11 +31,16 @@ fn obstacles_of(node: Subject, evaluator: &Evaluator<'_>) -> Vec<CheckResult> {
 
 /// `None` unless the node is a stopped broker whose start would take a step that isn't safe.
 pub(crate) fn start_with_old_file(node: Subject, evaluator: &Evaluator<'_>) -> Option<Action> {
-    if !matches!(node, Subject::Broker(_)) || !StepByStart::is_stopped(node, &evaluator.view) {
+    let life = evaluator.view.life(node);
+    // A node that hangs or runs needs a restart, which has more checks.
+    let is_stopped = life.may_have_failed() && !matches!(life, Life::Hangs | Life::StartsOrStops);
+    if !matches!(node, Subject::Broker(_)) || !is_stopped {
         return None;
     }
     let check = obstacles_of(node, evaluator).first()?.check.id;
-    let remedy = StepByStart::of(node, &evaluator.view)?.start_with_old_file();
+    let remedy = Change::of_start(node, &evaluator.view)
+        .into_iter()
+        .find_map(start_without)?;
     let start = Action::new(remedy, &[node], &evaluator.view);
     Some(start.with("check", check).solving(check))
 }

@@ -241,7 +241,7 @@ impl Status<'_> {
         let next = next_stage(self.current).and_then(|next| next.milestone.as_ref());
         let mut results = self
             .evaluator
-            .results(next.into_iter().flat_map(|milestone| milestone.step.checks));
+            .results(next.into_iter().flat_map(|milestone| milestone.step.own_checks()));
         results.retain(|result| matches!(result.finding.status, FindingStatus::Blocked | FindingStatus::NotYet));
         results
     }

@@ -4,7 +4,6 @@ use crate::engine::gate::{Gate, Parameter, Steps};
 use crate::facts::course::RollbackStep;
 use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
 use crate::framework::step::WayOut;
-use crate::probe::ContentPlan;
 use crate::questions::cold_start;
 use crate::questions::rollback::advice::{START_IN_ROLLBACK, actions, other_actions};
 use crate::questions::rollback::checks::{
@@ -35,14 +34,12 @@ use crate::rules::zookeeper::availability::ZOOKEEPER_NEEDED;
 use crate::rules::zookeeper::differences::DELETED_COMES_BACK;
 use crate::rules::zookeeper::identity::ZOOKEEPER_HAS_CLUSTER;
 use crate::rules::zookeeper::losses::{
-    CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NO_ACCESS_RETURNS,
-    NO_RETENTION_RETURNS, NOT_RESTORED, NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
+    CAN_STORE, DUAL_WRITE_CONTINUES, HAS_CONTENT, HAS_PARTITIONS, HAS_TOPICS, KNOWS_REPLICAS, NOT_RESTORED,
+    NOTHING_IS_REASSIGNED, ZOOKEEPER_COMPARED, ZOOKEEPER_HAS_CHANGES,
 };
-use crate::rules::zookeeper::switch::ACCESS_COMPARED_IN_ROLLBACK;
 
 pub static GATE: Gate = Gate {
     parameter: Parameter::Turn(ExpectedBrokers),
-    content: ContentPlan::Rollback,
     addendum: comparison,
     other_actions: Some(other_actions),
     cold_start: Some(cold_start::advise),
@@ -142,6 +139,7 @@ static UNDO_MOVE: Step = Step {
 
 static LEAVE_KRAFT: Step = Step {
     done: &[BROKER_LEFT_KRAFT.when(&NOT_GIVEN_UP)],
+    makes: &[Change::ReturnsToZookeeper],
     checks: &[
         ROLLBACK_ALLOWED,
         ZOOKEEPER_NEEDED,
@@ -162,9 +160,6 @@ static LEAVE_KRAFT: Step = Step {
         BROKER_OF_CLUSTER,
         BROKER_IS_BACK,
         DUE_BROKER_MAY_STOP,
-        NO_ACCESS_RETURNS,
-        NO_RETENTION_RETURNS,
-        ACCESS_COMPARED_IN_ROLLBACK,
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
     // A broker without the migration flag serves no partition during this rolling restart.
@@ -179,6 +174,7 @@ static LEAVE_KRAFT: Step = Step {
 /// The controllers stop first. Otherwise, they would remove replicas from the in-sync replicas behind ZooKeeper's back.
 static LEAVE_KRAFT_TOGETHER: Step = Step {
     done: &[ALL_CONTROLLERS_STOPPED, BROKERS_LEFT_KRAFT_TOGETHER],
+    makes: &[Change::ReturnsToZookeeper, Change::BrokersTakeOver],
     checks: &[
         ROLLBACK_ALLOWED,
         ZOOKEEPER_NEEDED,
@@ -198,9 +194,6 @@ static LEAVE_KRAFT_TOGETHER: Step = Step {
         NO_BROKER_HIDDEN,
         NO_UNEXPECTED_BROKER,
         BROKER_OF_CLUSTER,
-        NO_ACCESS_RETURNS,
-        NO_RETENTION_RETURNS,
-        ACCESS_COMPARED_IN_ROLLBACK,
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
     stop_checks: &[],
@@ -229,6 +222,7 @@ static START_BROKER: Step = Step {
 
 static STOP_CONTROLLERS: Step = Step {
     done: &[ALL_CONTROLLERS_STOPPED],
+    makes: &[Change::BrokersTakeOver],
     checks: &[
         ZOOKEEPER_NEEDED,
         ZOOKEEPER_COMPARED,

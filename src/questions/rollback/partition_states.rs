@@ -45,7 +45,8 @@ pub(super) const HAS_EPOCHS: Check = check(Definition {
     Loss::Data,
     "These partitions can refuse writes until all their brokers have restarted. An outdated \
      replica can become the leader, which loses records.",
-));
+))
+.reads(Data::PartitionStates);
 
 /// [`HAS_EPOCHS`] only describes one moment, so the states must not change between that moment and the stop.
 pub(super) const REPLICAS_CAUGHT_UP: Check = check(Definition {

@@ -5,6 +5,7 @@ use crate::framework::check::Check;
 use crate::questions::{GATES, every_stage};
 use crate::rules::health::health_checks;
 use crate::rules::lasting::lasting_checks;
+use crate::rules::protective::PROTECTIVE;
 
 #[test]
 fn checks_that_share_results_ask_the_same() {
@@ -15,7 +16,8 @@ fn checks_that_share_results_ask_the_same() {
     let gates = GATES
         .iter()
         .flat_map(|gate| gate.steps.all())
-        .flat_map(|step| step.checks.iter().chain(step.done));
+        .flat_map(|step| step.checks.iter().chain(step.done))
+        .chain(PROTECTIVE);
     let checks: Vec<&Check> = stages.chain(gates).collect();
     let content = |it: &Check| {
         let Check {

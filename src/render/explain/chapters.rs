@@ -37,7 +37,7 @@ pub(super) fn of_check(check: &Check) -> Option<&'static str> {
     let gates = [&restart::GATE].into_iter().chain(GATES.iter().copied());
     let mut steps = gates.flat_map(|gate| gate.steps.all().iter().map(move |step| (gate, step)));
     let of_step = steps.find(|(_, step)| {
-        has_it(step.checks)
+        step.lists(check)
             || has_it(step.done)
             || step
                 .turn

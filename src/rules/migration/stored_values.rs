@@ -32,7 +32,9 @@ pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     )
     .commands(set_again),
 })
-.optional();
+.optional()
+.protects(&[Change::BeginsMigration])
+.reads(Data::Zookeeper);
 
 pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
     id: "znodes-can-migrate",
@@ -54,7 +56,9 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
          and settings are under /config. Save the data of each znode first, and keep its other entries.",
     ),
 })
-.optional();
+.optional()
+.protects(&[Change::BeginsMigration])
+.reads(Data::Zookeeper);
 
 /// If ZooKeeper can't be read at all, `zookeeper-not-checked` warns instead.
 pub(crate) const VALUES_NOT_CHECKED: Notice = Notice {

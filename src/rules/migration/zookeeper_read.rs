@@ -36,7 +36,9 @@ pub(crate) const ZOOKEEPER_WAS_READ: Check = check(Definition {
 .acceptable(Risk::of_doubt(
     Loss::Data,
     "If an old tool such as CMAK has dropped the id of a topic, the migration empties that topic.",
-));
+))
+.protects(&[Change::BeginsMigration])
+.reads(Data::Zookeeper);
 
 const READ_BY_HAND: Remedy = Remedy::new(
     "read-topic-znodes",

@@ -35,7 +35,8 @@ pub(crate) const METADATA_IS_DURABLE: Check = check(Definition {
 .acceptable(Risk::of_both(
     Loss::Data,
     "That only suits a rehearsal, or a volume that is mounted there. Without the metadata, all topics are lost.",
-));
+))
+.protects(&[Change::Finalizes]);
 
 const NAME_FILE: Remedy = Remedy::new(
     "show-controller-file",

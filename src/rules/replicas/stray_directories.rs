@@ -33,7 +33,8 @@ pub(crate) const NO_STRAY_DIRECTORY: Check = check(Definition {
 .optional()
 .when(&BROKER_ANSWERS)
 .never("Don't move a directory while its broker is running.")
-.acceptable(Risk::in_remedy(Loss::Data, Covers::Both));
+.acceptable(Risk::in_remedy(Loss::Data, Covers::Both))
+.protects(&[Change::BeginsMigration]);
 
 /// A broker that has accepted the list of its partitions has renamed all other directories.
 pub(crate) const STRAYS_RENAMED: Check = Check {

@@ -32,7 +32,8 @@ pub(crate) const CONTROLLER_HAS_AUTHORIZER: Check = check(Definition {
     .stops(Pace::LeaderLast),
 })
 .start_excuses(Excuse::Doubt)
-.when(&CONFIGURATION_REPORTED);
+.when(&CONFIGURATION_REPORTED)
+.protects(&[Change::BeginsMigration]);
 
 /// Without an authorizer, the controllers reject every change of an ACL.
 pub const HAS_AUTHORIZER_OF_BROKERS: Signal<bool> =
@@ -119,7 +120,8 @@ pub(crate) const NO_AUTHORIZER_LOST: Check = Check {
 .acceptable(Risk::of_failure(
     Loss::Irreversible,
     "Every user can read and write the partitions of each broker without an authorizer.",
-));
+))
+.protects(&[Change::LeavesZookeeper]);
 
 const BROKERS_WITHOUT_AUTHORIZER: Signal<u64> = signal("number of brokers without an authorizer", |view, _| {
     Ok(Measurement::count(&without_authorizer(view)?, None))

@@ -13,7 +13,7 @@ use crate::rules::settings::reported::{configs, reports_configuration};
 
 /// This check closes the gate, because no topic is affected yet before the metadata migration.
 pub(crate) const CONTROLLER_HAS_SETTINGS: Check =
-    settings_check(MISSING_SETTINGS.at_most(0), Failure::Blocker(Severity::Error));
+    settings_check(MISSING_SETTINGS.at_most(0), Failure::Blocker(Severity::Error)).protects(&[Change::BeginsMigration]);
 
 const fn settings_check(assertion: Assertion, failure: Failure) -> Check {
     check(Definition {

@@ -33,7 +33,8 @@ pub(crate) const CONTROLLER_IS_AS_STRICT: Check = check(Definition {
 .acceptable(Risk::of_both(
     Loss::Irreversible,
     "The weaker value applies to the whole cluster from the metadata migration on.",
-));
+))
+.protects(&[Change::BeginsMigration]);
 
 /// Controllers before Kafka 3.7 don't report their settings.
 pub(crate) const CONTROLLERS_COMPARED: Check = check(Definition {
@@ -60,7 +61,8 @@ pub(crate) const CONTROLLERS_COMPARED: Check = check(Definition {
 .acceptable(Risk::of_doubt(
     Loss::Irreversible,
     "Without these lines, every user can change and delete topics from the metadata migration on.",
-));
+))
+.protects(&[Change::BeginsMigration]);
 
 static COMPARABLE: Condition = Condition {
     allows_no_subjects: true,

@@ -53,7 +53,9 @@ pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
 .acceptable(Risk::of_both(
     Loss::Data,
     "Such a topic stops working after the next election.",
-));
+))
+.protects(&[Change::BeginsMigration])
+.reads(Data::TopicIds);
 
 pub(crate) const IDS_MISSING_IN_ZOOKEEPER: Signal<u64> =
     signal("number of topics without their id in ZooKeeper", |view, _| {
@@ -226,7 +228,9 @@ pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
 .acceptable(Risk::of_both(
     Loss::Data,
     "Clients lose access to the records of such a replica, and the migration can delete them.",
-));
+))
+.protects(&[Change::BeginsMigration, Change::LeavesZookeeper])
+.reads(Data::TopicIds);
 
 /// Counts the replicas of one broker, or those of all brokers if the subject is the cluster.
 pub(crate) const REPLICAS_WITH_OTHER_ID: Signal<u64> =
@@ -444,7 +448,7 @@ pub(crate) const REPLICA_IDS_VISIBLE: Check = check(Definition {
 .advises_on_doubt()
 .acceptable(Risk::of_doubt(Loss::Data,
     "If a replica has another id than its topic, the migration can delete its records.",
-).under(Waiver::Id("replicas-have-topic-id")));
+).under(Waiver::Id("replicas-have-topic-id"))).protects(&[Change::BeginsMigration, Change::LeavesZookeeper]);
 
 /// A lost response doesn't count here, because `replicas-have-topic-id` reports it.
 const MAY_READ_IDS: Signal<bool> = signal("permission to read the ids of the replicas", |view, _| {

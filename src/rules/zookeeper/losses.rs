@@ -38,7 +38,9 @@ pub(crate) const ZOOKEEPER_COMPARED: Check = check(Definition {
     .refers_to(|_| Question::status()),
 })
 .when(&CHANGES_AT_STAKE)
-.acceptable(Risk::of_doubt(Loss::Data, LATER_CHANGES_LOST));
+.acceptable(Risk::of_doubt(Loss::Data, LATER_CHANGES_LOST))
+.protects(&[Change::ReturnsToZookeeper, Change::BrokersTakeOver])
+.reads(Data::BothSides);
 
 /// Replaces every repair that needs the controllers, once they must not take over again.
 pub(crate) const SAVE_CHANGES: Remedy = Remedy::new(
@@ -66,7 +68,8 @@ pub(crate) const CAN_STORE: Check = Check {
 }
 .unless(must_give_up_controllers, SAVE_CHANGES)
 .when(&ANY_COMPARISON)
-.acceptable(Risk::of_failure(Loss::Data, "What ZooKeeper can't store is lost."));
+.acceptable(Risk::of_failure(Loss::Data, "What ZooKeeper can't store is lost."))
+.protects(&[Change::ReturnsToZookeeper, Change::BrokersTakeOver]);
 
 pub(crate) const HAS_PARTITIONS: Check = Check {
     failure: BLOCKS,
@@ -113,7 +116,9 @@ pub(crate) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
     .acceptable(Risk::of_failure(
         Loss::Data,
         "Everything that the comparison lists as missing or different in ZooKeeper is lost.",
-    ));
+    ))
+    .protects(&[Change::ReturnsToZookeeper, Change::BrokersTakeOver])
+    .reads(Data::BothSides);
 
 pub(crate) const NO_ACCESS_RETURNS: Check = SAME_ACCESS_IN_ROLLBACK.unless(must_give_up_controllers, SAVE_CHANGES);
 

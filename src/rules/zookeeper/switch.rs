@@ -49,7 +49,9 @@ pub(crate) const SAME_ACCESS: Check = check(Definition {
 .acceptable(Risk::of_failure(
     Loss::Irreversible,
     "The listed users and ACLs of the other side then apply, even if somebody has revoked them.",
-));
+))
+.protects(&[Change::LeavesZookeeper])
+.reads(Data::BothSides);
 
 pub(crate) const SAME_RETENTION: Check = check(Definition {
     id: "same-retention",
@@ -71,7 +73,9 @@ pub(crate) const SAME_RETENTION: Check = check(Definition {
 .acceptable(Risk::of_failure(
     Loss::Data,
     "The settings of the other side then apply, and nothing brings back the records that they delete.",
-));
+))
+.protects(&[Change::LeavesZookeeper])
+.reads(Data::BothSides);
 
 // In a rollback, `zookeeper-has-content` reports all that ZooKeeper lacks or has with another value.
 pub(crate) const SAME_ACCESS_IN_ROLLBACK: Check = Check {
@@ -80,7 +84,8 @@ pub(crate) const SAME_ACCESS_IN_ROLLBACK: Check = Check {
     never: None,
     ..SAME_ACCESS
 }
-.when(&COMPARED_IN_ROLLBACK);
+.when(&COMPARED_IN_ROLLBACK)
+.protects(&[Change::ReturnsToZookeeper]);
 
 pub(crate) const SAME_RETENTION_IN_ROLLBACK: Check = Check {
     assertion: RETENTION_ONLY_IN_ZOOKEEPER.at_most(0),
@@ -88,7 +93,8 @@ pub(crate) const SAME_RETENTION_IN_ROLLBACK: Check = Check {
     never: None,
     ..SAME_RETENTION
 }
-.when(&COMPARED_IN_ROLLBACK);
+.when(&COMPARED_IN_ROLLBACK)
+.protects(&[Change::ReturnsToZookeeper]);
 
 pub(crate) const ACCESS_COMPARED: Check = check(Definition {
     id: "access-compared",
@@ -115,10 +121,14 @@ pub(crate) const ACCESS_COMPARED: Check = check(Definition {
 .acceptable(Risk::of_doubt(
     Loss::Irreversible,
     "A user, a password or an ACL that was only revoked on one side works again.",
-));
+))
+.protects(&[Change::LeavesZookeeper])
+.reads(Data::BothSides);
 
 /// `zookeeper-compared` closes a rollback if a whole side can't be read.
-pub(crate) const ACCESS_COMPARED_IN_ROLLBACK: Check = ACCESS_COMPARED.when(&COMPARED_IN_ROLLBACK);
+pub(crate) const ACCESS_COMPARED_IN_ROLLBACK: Check = ACCESS_COMPARED
+    .when(&COMPARED_IN_ROLLBACK)
+    .protects(&[Change::ReturnsToZookeeper]);
 
 static HAS_TWO_SIDES: Condition = applies("once the metadata has been migrated", |view, _| {
     measured(is_migrated(view).is_proven(), None)

@@ -23,23 +23,16 @@ use crate::rules::migration::connections::{
 };
 use crate::rules::migration::joining::{BROKER_HAS_CONTROLLER_PROTOCOL, BROKER_HAS_VOTERS};
 use crate::rules::migration::remedies::{FORMAT_CONTROLLERS, RESTART_IN_MIGRATION_MODE};
-use crate::rules::migration::stored_values::{NO_PADDED_VALUE, VALUES_NOT_CHECKED, ZNODES_CAN_MIGRATE};
-use crate::rules::migration::zookeeper_read::ZOOKEEPER_WAS_READ;
+use crate::rules::migration::stored_values::VALUES_NOT_CHECKED;
 use crate::rules::prelude::*;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::temporary::TEMPORARY_METADATA;
 use crate::rules::quorum::voters::REPLACED_CONTROLLERS;
-use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
 use crate::rules::restarts::next_start::LISTENER_NAMES_FIT;
 use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::turn_check;
-use crate::rules::security::authorizer::CONTROLLER_HAS_AUTHORIZER;
 use crate::rules::security::passwords::CONTROLLER_HAS_SECRET;
-use crate::rules::settings::controllers::CONTROLLER_HAS_SETTINGS;
-use crate::rules::settings::strictness::{CONTROLLER_IS_AS_STRICT, CONTROLLERS_COMPARED};
-use crate::rules::topics::ids::{
-    REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS,
-};
+use crate::rules::topics::ids::TOPIC_IDS_NOT_CHECKED;
 use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, MIGRATION_ZNODE_NOT_CHECKED};
 use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 
@@ -111,6 +104,7 @@ pub static ENTER_MIGRATION: Step = Step {
         BROKERS_KNOWN,
         NO_BROKER_FORGOTTEN,
     ],
+    makes: &[Change::BeginsMigration],
     checks: &[
         RELEASE_MIGRATES.when(&BEFORE_FIRST_BROKER),
         RELEASE_KEEPS_ALL.when(&BEFORE_FIRST_BROKER),
@@ -144,17 +138,6 @@ pub static ENTER_MIGRATION: Step = Step {
         })
         .optional()
         .when(&NO_BROKER_IN_MIGRATION),
-        ZOOKEEPER_WAS_READ,
-        NO_PADDED_VALUE,
-        ZNODES_CAN_MIGRATE,
-        NO_STRAY_DIRECTORY,
-        ZOOKEEPER_HAS_TOPIC_IDS,
-        REPLICAS_HAVE_TOPIC_ID,
-        REPLICA_IDS_VISIBLE,
-        CONTROLLER_HAS_AUTHORIZER,
-        CONTROLLER_HAS_SETTINGS,
-        CONTROLLER_IS_AS_STRICT,
-        CONTROLLERS_COMPARED,
     ],
     notices: &[
         TEMPORARY_METADATA,

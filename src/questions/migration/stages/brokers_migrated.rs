@@ -14,12 +14,9 @@ use crate::rules::quorum::temporary::TEMPORARY_METADATA;
 use crate::rules::restarts::next_start::{AUTHORIZER_FITS, LISTENER_NAMES_FIT};
 use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::turn_check;
-use crate::rules::security::authorizer::NO_AUTHORIZER_LOST;
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT_IN_KRAFT, DYNAMIC_SETTINGS_UNCONFIRMED};
-use crate::rules::topics::ids::{REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID};
 use crate::rules::zookeeper::differences::{ONLY_IN_ZOOKEEPER, ZOOKEEPER_BROKERS_MISS};
 use crate::rules::zookeeper::dual_write::MIGRATION_ZNODE_NOT_CHECKED;
-use crate::rules::zookeeper::switch::{ACCESS_COMPARED, SAME_ACCESS, SAME_RETENTION};
 
 pub static BROKERS_MIGRATED: Stage = Stage {
     id: "brokers-migrated",
@@ -57,18 +54,13 @@ pub static RUN_KRAFT: Step = Step {
         BROKERS_KNOWN,
         NO_BROKER_FORGOTTEN,
     ],
+    makes: &[Change::LeavesZookeeper],
     checks: &[
         DYNAMIC_SETTINGS_KEPT_IN_KRAFT,
         BROKER_HAS_VOTERS,
         BROKER_HAS_CONTROLLER_PROTOCOL,
         LISTENER_NAMES_FIT,
         AUTHORIZER_FITS,
-        REPLICAS_HAVE_TOPIC_ID,
-        REPLICA_IDS_VISIBLE,
-        NO_AUTHORIZER_LOST,
-        SAME_ACCESS,
-        SAME_RETENTION,
-        ACCESS_COMPARED,
     ],
     notices: &[
         TEMPORARY_METADATA,

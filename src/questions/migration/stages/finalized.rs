@@ -14,7 +14,7 @@ use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_FLAG, NEW_CONFIGURATION, STATE, STATE_RECORDS, STATUS};
 use crate::rules::prelude::*;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
-use crate::rules::quorum::temporary::{METADATA_IS_DURABLE, TEMPORARY_METADATA};
+use crate::rules::quorum::temporary::TEMPORARY_METADATA;
 use crate::rules::quorum::voters::CONTROLLERS_KNOWN;
 use crate::rules::restarts::next_start::AUTHORIZER_FITS;
 use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
@@ -140,7 +140,8 @@ pub static FINALIZE: Step = Step {
         SAME_CLUSTER,
         NO_BROKER_FORGOTTEN,
     ],
-    checks: &[AUTHORIZER_FITS, METADATA_IS_DURABLE],
+    makes: &[Change::Finalizes],
+    checks: &[AUTHORIZER_FITS],
     notices: &[
         TEMPORARY_METADATA,
         MIGRATION_ZNODE_NOT_CHECKED,

@@ -78,7 +78,7 @@ async fn start_fails_what_the_gate_of_its_step_fails() {
     let mut refusals = 0;
     for (phase, stage, file) in STEPS {
         let cluster = in_phase(phase);
-        let own_checks = stage.milestone.as_ref().expect("a step").step.checks;
+        let own_checks = stage.milestone.as_ref().expect("a step").step.own_checks();
         let of_others = every_fault().into_iter().filter(|(node, _)| *node != LAST);
         for fault in all_or_some(of_others).chain([(1, Fault::OtherTopicId), (2, Fault::OtherTopicId)]) {
             let running = happen(&[fault], &cluster);

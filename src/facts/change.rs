@@ -1,0 +1,80 @@
+//! What a start or a restart changes. That follows from the cluster, the node and its next file, whichever gate is asked.
+
+use crate::facts::control::is_controlled_by;
+use crate::facts::migration_state::is_migrated;
+use crate::facts::mode::{all_in_mode, any_in_mode};
+use crate::facts::retired::is_new_broker;
+use crate::facts::start::awaits_only_stopped_brokers;
+use crate::facts::subject::Subject;
+use crate::facts::values::{BrokerMode, Control, Phase};
+use crate::facts::view::ClusterView;
+use crate::kafka::server_properties::settings::{Mode, Settings};
+use crate::probe::snapshot::{NodeId, NodeKind};
+
+/// A change whose harm can't be undone. `rules/protective.rs` lists the checks that protect each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Change {
+    BeginsMigration,
+    /// A broker takes its users, ACLs and settings from KRaft from now on.
+    LeavesZookeeper,
+    /// A broker takes them from ZooKeeper again.
+    ReturnsToZookeeper,
+    /// The controllers stop for good, and only what ZooKeeper has remains.
+    BrokersTakeOver,
+    Finalizes,
+}
+
+impl Change {
+    /// What the next start of this node changes.
+    pub(crate) fn of_start(node: Subject, view: &ClusterView<'_>) -> Vec<Self> {
+        let changes = match node {
+            Subject::Broker(id) if view.knows_broker(id) && !is_new_broker(view, id) => vec![
+                (Self::BeginsMigration, is_last_to_register(id, view)),
+                (Self::LeavesZookeeper, leaves_zookeeper(id, view)),
+            ],
+            Subject::Controller(id) => vec![(Self::BeginsMigration, completes_quorum(id, view))],
+            _ => Vec::new(),
+        };
+        let occurring = changes.into_iter().filter(|(_, occurs)| *occurs);
+        occurring.map(|(change, _)| change).collect()
+    }
+}
+
+/// `None` unless the question has the file of this node.
+fn next_file<'a>(id: NodeId, view: &ClusterView<'a>) -> Option<&'a Settings> {
+    let trial = view.probe.trial.as_deref()?;
+    (trial.id == id && view.proposal.file_of.is_some()).then_some(&trial.settings)
+}
+
+/// `None` if the node keeps its mode, as far as the question shows.
+fn next_mode(id: NodeId, view: &ClusterView<'_>) -> Option<Mode> {
+    view.proposal.mode.or_else(|| Some(next_file(id, view)?.mode()))
+}
+
+/// Without its file, a broker that has failed is expected to start in migration mode if the others have, as `status`
+/// advises.
+fn is_last_to_register(id: NodeId, view: &ClusterView<'_>) -> bool {
+    let broker = Subject::Broker(id);
+    let has_flag = || match next_mode(id, view) {
+        Some(mode) => mode == Mode::Migration,
+        None => view.life(broker).may_have_failed() && any_in_mode(view, BrokerMode::Migration).is_proven(),
+    };
+    view.node(broker).is_err() && has_flag() && awaits_only_stopped_brokers(view)
+}
+
+/// If no controller responds, a rollback can have stopped them, so no answer starts them unasked.
+fn completes_quorum(id: NodeId, view: &ClusterView<'_>) -> bool {
+    view.controller(id).is_err()
+        && view.leadership().seems_lost()
+        && view.any_responds(NodeKind::Controller)
+        && is_controlled_by(view, Control::Broker).is_proven()
+        && all_in_mode(view, BrokerMode::Migration).is_proven()
+}
+
+fn leaves_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {
+    next_mode(id, view) == Some(Mode::KraftBroker)
+        && view.broker(id).is_err()
+        && view.mode(id).last() == Some(BrokerMode::Migration)
+        && view.phase() == Phase::Migrating
+        && is_migrated(view).is_proven()
+}

@@ -1,0 +1,64 @@
+//! Lists the checks about harm that can't be undone. Each names the changes that it protects, and every question that
+//! permits such a change gets it from here.
+
+use crate::framework::check::unique;
+use crate::rules::migration::stored_values::{NO_PADDED_VALUE, ZNODES_CAN_MIGRATE};
+use crate::rules::migration::zookeeper_read::ZOOKEEPER_WAS_READ;
+use crate::rules::prelude::*;
+use crate::rules::quorum::temporary::METADATA_IS_DURABLE;
+use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
+use crate::rules::security::authorizer::{CONTROLLER_HAS_AUTHORIZER, NO_AUTHORIZER_LOST};
+use crate::rules::settings::controllers::CONTROLLER_HAS_SETTINGS;
+use crate::rules::settings::strictness::{CONTROLLER_IS_AS_STRICT, CONTROLLERS_COMPARED};
+use crate::rules::topics::ids::{REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
+use crate::rules::zookeeper::losses::{
+    CAN_STORE, HAS_CONTENT, NO_ACCESS_RETURNS, NO_RETENTION_RETURNS, ZOOKEEPER_COMPARED,
+};
+use crate::rules::zookeeper::switch::{ACCESS_COMPARED, ACCESS_COMPARED_IN_ROLLBACK, SAME_ACCESS, SAME_RETENTION};
+
+pub(crate) static PROTECTIVE: &[Check] = &[
+    ZOOKEEPER_WAS_READ,
+    NO_PADDED_VALUE,
+    ZNODES_CAN_MIGRATE,
+    NO_STRAY_DIRECTORY,
+    ZOOKEEPER_HAS_TOPIC_IDS,
+    REPLICAS_HAVE_TOPIC_ID,
+    REPLICA_IDS_VISIBLE,
+    CONTROLLER_HAS_AUTHORIZER,
+    CONTROLLER_HAS_SETTINGS,
+    CONTROLLER_IS_AS_STRICT,
+    CONTROLLERS_COMPARED,
+    NO_AUTHORIZER_LOST,
+    SAME_ACCESS,
+    SAME_RETENTION,
+    ACCESS_COMPARED,
+    ZOOKEEPER_COMPARED,
+    CAN_STORE,
+    HAS_CONTENT,
+    NO_ACCESS_RETURNS,
+    NO_RETENTION_RETURNS,
+    ACCESS_COMPARED_IN_ROLLBACK,
+    METADATA_IS_DURABLE,
+];
+
+pub(crate) fn protecting(change: Change) -> impl Iterator<Item = &'static Check> {
+    PROTECTIVE.iter().filter(move |check| check.protects.contains(&change))
+}
+
+impl Step {
+    /// The checks that the step lists, and those that protect its changes. A step can also list one of the latter, to
+    /// report it before its consequences.
+    pub fn own_checks(&self) -> Vec<&'static Check> {
+        unique(
+            self.checks
+                .iter()
+                .chain(self.makes.iter().copied().flat_map(protecting)),
+        )
+    }
+
+    /// The other requirements of the step come from health and from the earlier stage.
+    pub(crate) fn lists(&self, check: &Check) -> bool {
+        let is_listed = self.checks.iter().any(|own| own.id == check.id);
+        is_listed || check.protects.iter().any(|change| self.makes.contains(change))
+    }
+}
