@@ -143,6 +143,7 @@ pub(crate) fn is_hidden(kind: ErrorKind) -> bool {
         kind,
         ErrorKind::NoAddress
             | ErrorKind::NotAsked
+            | ErrorKind::NotApplicable
             | ErrorKind::NoExpectation
             | ErrorKind::NotShown
             | ErrorKind::WithoutMetric
@@ -243,7 +244,7 @@ pub(crate) fn api_versions_evidence(node: &Node, field: &'static str) -> Evidenc
 pub(crate) fn node_id(subject: Subject) -> Known<NodeId> {
     subject
         .id()
-        .map_or_else(|| unknown(ErrorKind::NotAsked, "only a node has an id", None), Ok)
+        .map_or_else(|| unknown(ErrorKind::NotApplicable, "only a node has an id", None), Ok)
 }
 
 pub(crate) fn response_evidence<T>(

@@ -131,7 +131,10 @@ pub(crate) fn obstacles(step: &'static Step, node: Subject, evaluator: &Evaluato
             return is_own && has_failed && !result.check.scope.is_about_controllers();
         }
         // A snapshot of a stage lacks what only gates read, and the second probe.
-        let is_unasked = result.error_kind() == Some(ErrorKind::NotAsked) || result.is_unconfirmed && !is_own;
+        let is_unasked = matches!(
+            result.error_kind(),
+            Some(ErrorKind::NotAsked | ErrorKind::NotApplicable)
+        ) || result.is_unconfirmed && !is_own;
         result.closes_gate() && !is_unasked && !absence.excuses(result)
     };
     let mut results = evaluator.evaluate(step.requirements());

@@ -210,7 +210,7 @@ pub(crate) fn named_controller(node: &Node) -> SignalResult<ReportedController> 
     }
     if metadata.brokers.len() < 2 {
         let message = "a cluster with one live broker always reports the same controller";
-        return unknown(ErrorKind::NotAsked, message, evidence);
+        return unknown(ErrorKind::NotApplicable, message, evidence);
     }
     if ids.len() < SAME_CONTROLLER_CALLS {
         return unknown(ErrorKind::Closed, "the broker stopped responding", evidence);

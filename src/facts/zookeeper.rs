@@ -81,7 +81,7 @@ pub const DUAL_WRITE_ACTIVE: Signal<bool> = signal("changes that reach ZooKeeper
         })
         .is_proven()
     {
-        return unknown(ErrorKind::NotAsked, "the metadata has not been migrated", evidence);
+        return unknown(ErrorKind::NotApplicable, "the metadata has not been migrated", evidence);
     }
     let last_offset = leader.quorum_info.high_watermark.saturating_sub(1);
     let offset = |znodes: &Znodes| znodes.migration.and_then(|znode| znode.offset).unwrap_or(-1);

@@ -78,7 +78,11 @@ pub fn early_probe_delay(snapshot: &Snapshot) -> Option<Duration> {
 pub fn is_dual_write_settled(snapshot: &Snapshot) -> bool {
     let view = ClusterView::latest(snapshot);
     let is_active = DUAL_WRITE_ACTIVE.read(&view, Subject::Quorum);
-    is_finalized(&view) || is_active.map_or_else(|it| it.error.kind == ErrorKind::NotAsked, |it| it.value)
+    is_finalized(&view)
+        || is_active.map_or_else(
+            |it| matches!(it.error.kind, ErrorKind::NotAsked | ErrorKind::NotApplicable),
+            |it| it.value,
+        )
 }
 
 fn awaits_dual_write(view: &ClusterView<'_>) -> bool {

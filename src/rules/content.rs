@@ -244,7 +244,7 @@ fn served_topics_of_probe<'a>(view: &ClusterView<'a>, has_log: bool) -> Known<Se
         .collect();
     if names.is_empty() {
         return unknown(
-            ErrorKind::NotAsked,
+            ErrorKind::NotApplicable,
             "no broker lists topics that could be compared",
             None,
         );

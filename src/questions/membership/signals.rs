@@ -73,7 +73,7 @@ pub const ADVERTISES_LISTED_ADDRESS: Signal<bool> = signal("advertised address",
         .controller(id)
         .and_then(|registration| registration.listeners.first())
     else {
-        return unknown(ErrorKind::NotAsked, "the controller isn't registered", None);
+        return unknown(ErrorKind::NotApplicable, "the controller isn't registered", None);
     };
     let Some(listed) = listed_address(view, id) else {
         return unknown(ErrorKind::NotAsked, format!("no node reports {VOTERS}"), None);

@@ -175,7 +175,7 @@ pub const STOP_CONFIRMED: Signal<bool> = signal("--controllers-stopped", |view, 
 /// Compares two probes that are at least five seconds apart. An active controller writes `/migration` twice a second.
 pub const MIGRATION_ZNODE_UNCHANGED: Signal<bool> = signal("unchanged /migration", |view, _| {
     if rollback_step(view)? != RollbackStep::DeleteZnodes {
-        return unknown(ErrorKind::NotAsked, "the controllers are running", None);
+        return unknown(ErrorKind::NotApplicable, "the controllers are running", None);
     }
     let (current, evidence) = znodes(view, "/migration")?;
     let earlier = earlier(view)?;

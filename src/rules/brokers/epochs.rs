@@ -124,7 +124,7 @@ const CONTROLLER_IGNORED: Signal<bool> = signal("controller that ignores itself"
         .controlling_broker()
         .filter(|id| view.broker(*id).is_ok())
     else {
-        return unknown(ErrorKind::NotAsked, "no running broker is the controller", None);
+        return unknown(ErrorKind::NotApplicable, "no running broker is the controller", None);
     };
     let reported = REPORTED_CONTROLLER.read(view, Subject::Broker(id));
     let is_ignored = reported

@@ -20,7 +20,7 @@ pub const MISSES_UPDATES: Signal<bool> = signal("missed updates of the metadata"
     // After a rollback, brokers that haven't restarted yet still know the topics that ZooKeeper never got.
     if reports_kraft(node).may_be() || view.phase() == Phase::GoingBack {
         return unknown(
-            ErrorKind::NotAsked,
+            ErrorKind::NotApplicable,
             "only ZooKeeper brokers are compared, and not during a rollback",
             None,
         );

@@ -94,7 +94,7 @@ pub const TWO_LEADERS: Signal<bool> = signal("two leaders in one epoch", |view, 
 
 pub(crate) fn two_leaders(view: &ClusterView<'_>) -> SignalResult<bool> {
     match newest_claims(&view.index).as_slice() {
-        [] => unknown(ErrorKind::NotAsked, "no controller claims to be the leader", None),
+        [] => unknown(ErrorKind::NotApplicable, "no controller claims to be the leader", None),
         [(_, node, _), others @ ..] => measured(!others.is_empty(), quorum_evidence(node, "LeaderId")),
     }
 }

@@ -53,7 +53,7 @@ pub const THROTTLED_REPLICAS: Signal<u64> = signal("number of throttled replicas
             .iter()
             .any(|partition| catching_up(view, partition).next().is_some());
     if !is_any_catching_up {
-        return unknown(ErrorKind::NotAsked, "no replica is catching up", None);
+        return unknown(ErrorKind::NotApplicable, "no replica is catching up", None);
     }
     let slowed = Throttles::of(view)?.slowed_replicas();
     let texts: Vec<String> = slowed

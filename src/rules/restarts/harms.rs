@@ -45,7 +45,9 @@ pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject
     let (id, is_broker, is_controller) = match subject {
         Subject::Broker(id) => (id, true, roles(view, id).is_controller),
         Subject::Controller(id) => (id, view.known_brokers.contains(&id), true),
-        Subject::Quorum | Subject::Cluster => return unknown(ErrorKind::NotAsked, "only a node can restart", None),
+        Subject::Quorum | Subject::Cluster => {
+            return unknown(ErrorKind::NotApplicable, "only a node can restart", None);
+        }
     };
     // A combined node stops in both roles. No harm of a broker applies if clients can't use that broker anyway.
     let mut harms: Vec<&Harm> = Vec::new();

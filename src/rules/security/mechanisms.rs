@@ -39,7 +39,7 @@ pub const BROKERS_ENABLE_MECHANISM: Signal<bool> =
         let has_flag = ZK_MIGRATION_READY.truth(view, controller).is_proven();
         if !has_flag || view.phase() == Phase::GoingBack {
             return unknown(
-                ErrorKind::NotAsked,
+                ErrorKind::NotApplicable,
                 "only a running controller of a migration connects to brokers",
                 None,
             );

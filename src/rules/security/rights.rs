@@ -80,7 +80,7 @@ pub(crate) const CONTROLLERS_ADMIT_USER: Check = check(Definition {
 
 const USERS_REFUSED: Signal<u64> = signal("number of users that only the controllers refuse", |view, _| {
     if !is_migrated(view).is_proven() {
-        return unknown(ErrorKind::NotAsked, "the brokers forward no request yet", None);
+        return unknown(ErrorKind::NotApplicable, "the brokers forward no request yet", None);
     }
     let name = |broker| own_user(view, broker).map_or_else(|| "that of kraft-check".to_owned(), |it| it.to_string());
     let user = view.brokers().find(|broker| is_refused_if_forwarded(broker)).map(name);

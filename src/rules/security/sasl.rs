@@ -17,7 +17,7 @@ impl<'a> Accepted<'a> {
     pub(crate) fn by(view: &ClusterView<'a>, kind: NodeKind) -> Known<Self> {
         let Some(node) = view.probe.nodes_of(kind).find(|node| !node.mechanisms.was_skipped()) else {
             return unknown(
-                ErrorKind::NotAsked,
+                ErrorKind::NotApplicable,
                 "no ZooKeeper broker requires SASL from other nodes",
                 None,
             );

@@ -34,7 +34,7 @@ pub const MIN_ISR_OF_FILE_APPLIES: Signal<bool> = signal("min.insync.replicas of
     let mut configs = view.brokers().filter_map(|node| node.configs.result.as_ref().ok());
     if !configs.any(|configs| configs.min_isr_in_file.is_some()) {
         return unknown(
-            ErrorKind::NotAsked,
+            ErrorKind::NotApplicable,
             "no broker has min.insync.replicas in its file",
             None,
         );

@@ -287,7 +287,12 @@ pub(crate) const DUAL_WRITE_NOT_CHECKED: Notice = not_checked(|view, occasion| {
     let is_problem = [it.error.kind.id(), ZOOKEEPER_RUNS.id]
         .iter()
         .any(|id| occasion.problems.contains(id));
-    if is_problem || matches!(it.error.kind, ErrorKind::NotAsked | ErrorKind::NotConfirmed) {
+    if is_problem
+        || matches!(
+            it.error.kind,
+            ErrorKind::NotAsked | ErrorKind::NotApplicable | ErrorKind::NotConfirmed
+        )
+    {
         return Vec::new();
     }
     unread("can't check whether ZooKeeper gets all changes", &it.error, view)

@@ -193,7 +193,7 @@ fn leaving_broker<'a>(view: &ClusterView<'a>, id: NodeId) -> Known<&'a LeavingBr
     // Kafka's tool sends the same request first.
     ACTIVE_REASSIGNMENTS.read(view, Subject::Cluster)?;
     if is_reassigning(view).is_proven() {
-        return unknown(ErrorKind::NotAsked, "partitions are being reassigned", None);
+        return unknown(ErrorKind::NotApplicable, "partitions are being reassigned", None);
     }
     let node = view.brokers().find(|node| !node.leaving.was_skipped());
     let response = node
