@@ -5,6 +5,7 @@ pub(crate) mod absence;
 pub mod addendum;
 pub mod advice;
 pub mod assumptions;
+pub(crate) mod changes;
 pub mod check_result;
 pub(crate) mod compare;
 pub mod conclusion;

@@ -36,7 +36,7 @@ pub(crate) mod silences;
 pub mod snapshot;
 pub mod throttles;
 pub mod topic_configs;
-mod topic_ids;
+pub(crate) mod topic_ids;
 pub mod topics;
 pub mod trial;
 pub mod upgrade;

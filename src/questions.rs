@@ -28,6 +28,7 @@ use crate::engine::gate_answer::answer;
 use crate::framework::check::{Check, unique};
 use crate::framework::notice::{self, Notice};
 use crate::framework::step::{Stage, Step};
+use crate::probe::ContentPlan;
 use crate::probe::snapshot::{Snapshot, Waiver};
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::health::node::NODE_CHECKS;
@@ -44,6 +45,7 @@ use crate::rules::health::health_checks;
 use crate::rules::lasting::lasting_checks;
 use crate::rules::notices::NOTICES;
 use crate::rules::protective::PROTECTIVE;
+use crate::rules::purposes;
 use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::interruptions::STOP_NOTICES;
 use crate::rules::restarts::start::START_CHECKS;
@@ -79,6 +81,11 @@ pub fn ask_with(gate: &'static Gate, arguments: &Arguments, addendum: Addendum, 
         ..health_coverage().after(stage.checks)
     });
     answer(&query, arguments, coverage.unwrap_or_default(), addendum)
+}
+
+/// What a probe must read for this question, beyond the last one.
+pub fn content_for_gate(gate: &'static Gate, arguments: &Arguments, snapshot: &Snapshot) -> ContentPlan {
+    GateQuery::new(gate, arguments, snapshot).missing_content()
 }
 
 /// The stages of the migration, and then the others.
@@ -123,6 +130,7 @@ pub(crate) fn every_variant() -> impl Iterator<Item = &'static Check> {
     let before_stops = every_step().flat_map(Step::stop_checks).map(|it| it.check);
     let others = [
         &RECORDED_TOPICS_KEPT,
+        purposes::of_missing_data(),
         &STEP_RESTARTS,
         &PATCH_KNOWN,
         &other_restarts::NO_OTHER_RESTART,

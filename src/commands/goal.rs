@@ -36,7 +36,7 @@ use crate::questions::migration::gates::needs_health;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart::restart_in_rounds;
 use crate::questions::since::{changes, other_cluster};
-use crate::questions::{GATES, ask_with, rolling_restart};
+use crate::questions::{GATES, ask_with, content_for_gate, rolling_restart};
 use crate::report::settings::{Origin, Settings};
 use crate::report::{Report, Verdict, exit};
 use crate::rules::health::HEALTH;
@@ -408,6 +408,25 @@ impl Goal {
                 with_health: true,
             } if can_precede_migration(stage) => ContentPlan::BeforeMigration,
             _ => of_since,
+        }
+    }
+
+    /// What a gate must read beyond this snapshot, because of what the starts in the question change.
+    pub(super) fn missing_content(&self, snapshot: &mut Snapshot) -> ContentPlan {
+        let (Question::Gate(gate, arguments), Ok(nodes)) = (&self.question, self.nodes(snapshot)) else {
+            return ContentPlan::Never;
+        };
+        let arguments = Arguments {
+            nodes,
+            ..arguments.clone()
+        };
+        let find = |snapshot: &Snapshot| {
+            let with_start = self.rolling.as_ref().and_then(|rolling| rolling.apply(snapshot).ok());
+            content_for_gate(gate, &arguments, with_start.as_ref().unwrap_or(snapshot))
+        };
+        match &self.file {
+            Some(file) => file.with_lines(snapshot, find),
+            None => find(snapshot),
         }
     }
 

@@ -6,7 +6,8 @@
 //! 1. For the health of one node, it probes only that node.
 //! 2. For a gate that first asks whose turn it is, it reads only the stage. A wait skips this while it is the node's
 //!    turn.
-//! 3. Otherwise, it reads everything that the goal needs.
+//! 3. Otherwise, it reads everything that the goal needs. What a start changes only shows in the first probe, which is
+//!    repeated if the checks for that change need the content.
 //!
 //! [`take_snapshot`] decides when to probe. A snapshot has one probe or two, however many were sent:
 //!
@@ -48,9 +49,10 @@ use crate::questions::second_probe::{
     second_probe_delay,
 };
 use crate::questions::wait::event::Listener;
-use crate::report::FindingStatus;
 use crate::report::settings::Settings;
+use crate::report::{Finding, FindingStatus};
 use crate::report::{Report, Verdict, Warning};
+use crate::rules::purposes;
 
 pub(super) struct Observation {
     pub(super) snapshot: Snapshot,
@@ -69,6 +71,8 @@ pub(super) struct Observation {
 pub(super) struct Needs<'a> {
     pub(super) depth: Depth,
     pub(super) content: ContentPlan,
+    /// What a command without a goal must read in addition, given its first probe.
+    pub(super) missing_content: &'a dyn Fn(&mut Snapshot) -> ContentPlan,
     /// Whether the command reads what the gates read before a restart.
     pub(super) plans_restarts: bool,
     pub(super) registration_time: bool,
@@ -85,6 +89,7 @@ impl Needs<'_> {
         Self {
             depth,
             content: ContentPlan::Never,
+            missing_content: &|_| ContentPlan::Never,
             registration_time: false,
             topic_ids: false,
             watches: false,
@@ -99,6 +104,7 @@ pub(super) fn observe_or_load(
     Needs {
         depth,
         content,
+        missing_content,
         registration_time,
         topic_ids,
         watches,
@@ -140,17 +146,21 @@ pub(super) fn observe_or_load(
             let history = if watches { watch::history() } else { Arc::default() };
             let network = TcpNetwork::new(access.clone());
             let pool = Arc::new(ConnectionPool::one_of(settings.clusters_at_once, network).with_history(history));
-            let deadline = Instant::now() + timeout;
+            let observe = async |plan: &Plan| {
+                let (expected, deadline) = (expected.clone(), Instant::now() + timeout);
+                match goal {
+                    Some(goal) => snapshot_for(goal, &pool, plan, expected, deadline, Purpose::Answer, None).await,
+                    None => Ok(snapshot_without_goal(&pool, plan.clone(), expected, deadline, missing_content).await),
+                }
+            };
             let snapshot = with_runtime(async {
-                let mut snapshot =
-                    snapshot_for(goal, &pool, &plan, expected.clone(), deadline, Purpose::Answer, None).await?;
+                let mut snapshot = observe(&plan).await?;
                 if watches && let Some(brokers) = watch::other_brokers(&plan.brokers, &snapshot) {
-                    let plan = Plan {
+                    snapshot = observe(&Plan {
                         brokers,
                         ..plan.clone()
-                    };
-                    let deadline = Instant::now() + timeout;
-                    snapshot = snapshot_for(goal, &pool, &plan, expected, deadline, Purpose::Answer, None).await?;
+                    })
+                    .await?;
                 }
                 if let Some(goal) = goal {
                     tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
@@ -205,7 +215,7 @@ pub(super) enum Purpose {
 
 /// Takes a snapshot with only as much data as the goal needs. `previous` is from the last round of a wait.
 pub(super) async fn snapshot_for(
-    goal: Option<&Goal>,
+    goal: &Goal,
     network: &Arc<ConnectionPool>,
     plan: &Plan,
     expected: Expected,
@@ -215,10 +225,6 @@ pub(super) async fn snapshot_for(
 ) -> Result<Snapshot, CliError> {
     // Each round of a wait or a watch gives every node its whole timeout again.
     *network.history.silences() = Silences::default();
-    // Without a goal, the health of the cluster decides whether a second probe is needed.
-    let Some(goal) = goal else {
-        return Ok(take_snapshot(network, plan, expected, deadline, false).await);
-    };
     if let Some(node_plan) = goal.plan_of_node(plan) {
         let probes = vec![probe(network, &node_plan, deadline).await];
         let is_identified = has_only_addresses_of(&node_plan, plan);
@@ -253,12 +259,46 @@ pub(super) async fn snapshot_for(
             return Ok(snapshot);
         }
     }
-    let plan = goal.plan(plan);
-    let first = probe_once(network, &plan, expected, deadline).await;
+    let mut plan = goal.plan(plan);
+    let missing_content = |first: &mut Snapshot| match purpose {
+        Purpose::Answer => goal.missing_content(first),
+        Purpose::Preview => ContentPlan::Never,
+    };
+    let first = probe_first(network, &mut plan, expected, deadline, &missing_content).await;
     let is_answer = purpose == Purpose::Answer || !is_content_due(goal, &goal.judge(&first)?);
     // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.
     let always_twice = goal.is_gate() && is_answer;
     Ok(confirm(first, network, &plan, deadline, always_twice).await)
+}
+
+/// The health of the cluster decides whether a second probe is needed.
+async fn snapshot_without_goal(
+    network: &Arc<ConnectionPool>,
+    mut plan: Plan,
+    expected: Expected,
+    deadline: Instant,
+    missing_content: &dyn Fn(&mut Snapshot) -> ContentPlan,
+) -> Snapshot {
+    *network.history.silences() = Silences::default();
+    let first = probe_first(network, &mut plan, expected, deadline, missing_content).await;
+    confirm(first, network, &plan, deadline, false).await
+}
+
+/// Probes again if the answer needs more content than `plan` has, and then leaves that content in `plan`.
+async fn probe_first(
+    network: &Arc<ConnectionPool>,
+    plan: &mut Plan,
+    expected: Expected,
+    deadline: Instant,
+    missing_content: &dyn Fn(&mut Snapshot) -> ContentPlan,
+) -> Snapshot {
+    let mut first = probe_once(network, plan, expected, deadline).await;
+    let content = missing_content(&mut first);
+    if content <= plan.content {
+        return first;
+    }
+    plan.content = content;
+    probe_once(network, plan, first.expected, deadline).await
 }
 
 /// Whether only the topics, settings and ACLs can still change a report that was made without them.
@@ -268,16 +308,13 @@ pub(super) fn is_content_due(goal: &Goal, report: &Report) -> bool {
             goal.content(),
             ContentPlan::WithoutAuthorizer | ContentPlan::BeforeMigration | ContentPlan::Rollback
         );
-    // A defect of an old release only blocks the migration if the content has what it damages.
-    let may_open = goal.is_gate() && goal.content() == ContentPlan::BeforeMigration;
     match report.verdict {
         Verdict::Complete => needs_content,
+        // A doubt can end with the content. For example, an old release only blocks if the content has what it damages.
         Verdict::Unknown => {
-            may_open
-                && report
-                    .findings
-                    .iter()
-                    .any(|it| it.id == RELEASE_KEEPS_ALL.id && it.status == FindingStatus::Unknown)
+            let ids = [purposes::of_missing_data().id, RELEASE_KEEPS_ALL.id];
+            let is_doubt = |it: &Finding| ids.contains(&it.id) && it.status == FindingStatus::Unknown;
+            goal.is_gate() && report.findings.iter().any(is_doubt)
         }
         _ => false,
     }

@@ -9,11 +9,12 @@ use crate::commands::server_file::ServerFile;
 use crate::commands::server_log::LogRequest;
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
 use crate::probe::ContentPlan;
-use crate::probe::snapshot::{Depth, Expected};
+use crate::probe::snapshot::{Depth, Expected, Snapshot};
 use crate::questions::doctor::examine;
+use crate::questions::migration::starts::content_for_start;
 use crate::questions::migration::status::status_with_file;
 use crate::questions::migration::status_file::add_log;
-use crate::questions::plan::{Times, plan};
+use crate::questions::plan::{Times, content_for_plan, plan};
 use crate::questions::wait::event::Listener;
 use crate::report::Report;
 use crate::report::diagnosis::Diagnosis;
@@ -22,6 +23,7 @@ use crate::report::settings::Settings;
 pub(super) fn run_plan(args: &PlanArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
     let needs = Needs {
         content: ContentPlan::BeforeMigration,
+        missing_content: &|first| content_for_plan(first),
         plans_restarts: true,
         topic_ids: true,
         ..Needs::of(Depth::Health)
@@ -55,8 +57,13 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
         .as_ref()
         .map(|path| ServerFile::with_node(path, &args.overrides))
         .transpose()?;
+    let missing_content = |first: &mut Snapshot| match &file {
+        Some((file, node)) => file.with_lines(first, |first| content_for_start(*node, first)),
+        None => ContentPlan::Never,
+    };
     let needs = Needs {
         depth,
+        missing_content: &missing_content,
         file: file.as_ref(),
         content,
         registration_time: args.slow_after.is_some(),

@@ -147,7 +147,7 @@ impl ServerFile {
         let mut file = content.clone();
         if let Some((next, (gate, arguments))) = self.next.as_ref().zip(step) {
             let (trial, _) = present.try_lines(&file, self.overrides.as_deref(), &self.surroundings(snapshot, node));
-            store(snapshot, trial);
+            store(snapshot, Some(trial));
             let edits = edits_of_file(&GateQuery::new(gate, arguments, snapshot));
             file = file.edited(&edits).map_err(|reason| unusable(next, &reason))?;
         }
@@ -168,7 +168,7 @@ impl ServerFile {
         if let Some(command) = &self.restart_command {
             restart::add_effect(command, &mut trial).await;
         }
-        store(snapshot, trial);
+        store(snapshot, Some(trial));
         Ok(file)
     }
 
@@ -211,6 +211,21 @@ impl ServerFile {
         }
     }
 
+    /// Lets `find` see the lines of the file in a snapshot, before they have been tried.
+    pub(super) fn with_lines<T>(&self, snapshot: &mut Snapshot, find: impl FnOnce(&Snapshot) -> T) -> T {
+        let overrides = self.overrides.as_deref().unwrap_or_default();
+        let file = self.content.clone().started_with(overrides, BTreeMap::new());
+        let trial = Trial {
+            id: self.id,
+            settings: file.settings(|_| false),
+            ..Trial::default()
+        };
+        store(snapshot, Some(trial));
+        let found = find(snapshot);
+        store(snapshot, None);
+        found
+    }
+
     /// An authorizer that allows everyone only changes the rights of clients if the cluster has ACLs.
     pub(super) fn content_plan(&self) -> ContentPlan {
         if self.content.allows_everyone() {
@@ -243,9 +258,9 @@ fn overrides(flags: &[Override]) -> Option<Vec<(String, String)>> {
     (!flags.is_empty()).then(|| flags.iter().filter_map(|it| it.0.clone()).collect())
 }
 
-fn store(snapshot: &mut Snapshot, trial: Trial) {
+fn store(snapshot: &mut Snapshot, trial: Option<Trial>) {
     if let Some(probe) = snapshot.probes.last_mut() {
-        probe.trial = Some(Box::new(trial));
+        probe.trial = trial.map(Box::new);
     }
 }
 

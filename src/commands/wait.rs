@@ -265,24 +265,15 @@ impl Waiter {
         let previous = self.last.as_ref().map(|(_, snapshot)| snapshot);
         let judge_with = async |plan: &Plan, purpose| {
             let deadline = self.began + rules.timeout.min(self.began.elapsed() + *timeout);
-            let snapshot = snapshot_for(
-                Some(&self.goal),
-                network,
-                plan,
-                expected.clone(),
-                deadline,
-                purpose,
-                previous,
-            )
-            .await?;
+            let snapshot =
+                snapshot_for(&self.goal, network, plan, expected.clone(), deadline, purpose, previous).await?;
             Ok::<_, CliError>((self.goal.judge(&snapshot)?, snapshot))
         };
         let mut plan = Plan {
             content: ContentPlan::Never,
             ..plan.clone()
         };
-        let can_read_content = self.goal.is_gate() && self.goal.content() != ContentPlan::Never;
-        let purpose = if can_read_content && self.last.is_some() {
+        let purpose = if self.goal.is_gate() {
             Purpose::Preview
         } else {
             Purpose::Answer
@@ -292,8 +283,11 @@ impl Waiter {
             plan.brokers = brokers;
             (report, snapshot) = judge_with(&plan, purpose).await?;
         }
-        let is_due =
-            is_content_due(&self.goal, &report) && (self.goal.is_gate() || self.needs_last_warnings(&snapshot));
+        // An everyday restart is open without the content, until a difference has been read.
+        let may_close =
+            report.verdict == Verdict::Complete && self.goal.missing_content(&mut snapshot) != ContentPlan::Never;
+        let is_due = may_close
+            || is_content_due(&self.goal, &report) && (self.goal.is_gate() || self.needs_last_warnings(&snapshot));
         if is_due || content == Content::Always {
             plan.content = self.goal.content();
             return judge_with(&plan, Purpose::Answer).await;

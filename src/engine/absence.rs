@@ -3,13 +3,11 @@
 //! A result is excused only if its check declares that ([`Excuse`]), and if the nodes that are absent have caused it.
 
 use crate::engine::check_result::CheckResult;
-use crate::engine::evaluator::Evaluator;
 use crate::engine::outages::outages_explain;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::excuse::Excuse;
-use crate::framework::step::Step;
 use crate::probe::contact::Contact;
 use crate::probe::snapshot::{ErrorKind, NodeKind};
 use crate::report::FindingStatus;
@@ -51,7 +49,7 @@ impl<'v, 'a> Absence<'v, 'a> {
     }
 
     /// `gate restart` also brings back one broker after the other if several have failed.
-    fn of_failed_brokers(view: &'v ClusterView<'a>, starting: Subject) -> Self {
+    pub(super) fn of_failed_brokers(view: &'v ClusterView<'a>, starting: Subject) -> Self {
         let mut outages = outages(view);
         outages.retain(|it| it.kind == NodeKind::Broker && (it.life.may_have_failed() || it.node == Some(starting)));
         Self {
@@ -115,29 +113,4 @@ pub(crate) fn lacks_response(result: &CheckResult, node: Subject, view: &Cluster
         .as_ref()
         .is_none_or(|it| it.endpoint.as_ref() == address);
     result.error.as_deref() == Some(&failure.error) && has_same_source && !has_own_error
-}
-
-/// The results that forbid the step, if `gate restart` is asked.
-///
-/// A broker can start with its old file instead, so an unknown result forbids the step, too. A controller has no such
-/// choice, and without a leader much is unknown. So only a failed check of the step itself forbids its start, and
-/// only if its repair needs no controller.
-pub(crate) fn obstacles(step: &'static Step, node: Subject, evaluator: &Evaluator<'_>) -> Vec<CheckResult> {
-    let absence = Absence::of_failed_brokers(&evaluator.view, node);
-    let is_obstacle = |result: &CheckResult| {
-        let is_own = step.lists(result.check);
-        if !matches!(node, Subject::Broker(_)) {
-            let has_failed = result.finding.status < FindingStatus::Unknown;
-            return is_own && has_failed && !result.check.scope.is_about_controllers();
-        }
-        // A snapshot of a stage lacks what only gates read, and the second probe.
-        let is_unasked = matches!(
-            result.error_kind(),
-            Some(ErrorKind::NotAsked | ErrorKind::NotApplicable)
-        ) || result.is_unconfirmed && !is_own;
-        result.closes_gate() && !is_unasked && !absence.excuses(result)
-    };
-    let mut results = evaluator.evaluate(step.requirements());
-    results.retain(is_obstacle);
-    results
 }

@@ -245,7 +245,9 @@ fn decide(check: &Check, applies: &Applies, outcome: &Outcome, view: &ClusterVie
         Applies::Yes | Applies::Unknown(..) => {
             let is_lost =
                 matches!(applies, Applies::Yes) && outcome.error_kind().is_some_and(|it| is_needed(check, view, it));
-            let status = if check.is_optional && !is_lost {
+            // `engine/changes.rs` reports missing data once, and only if the question needs it.
+            let is_unread = outcome.error_kind() == Some(ErrorKind::NotAsked) && check.lacks_data(view.probe);
+            let status = if check.is_optional && !is_lost || is_unread {
                 FindingStatus::Skipped
             } else {
                 FindingStatus::Unknown

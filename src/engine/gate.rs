@@ -3,10 +3,12 @@
 use std::collections::BTreeSet;
 
 use crate::engine::addendum::Addendum;
+use crate::engine::changes::missing_content;
 use crate::engine::check_result::{CheckResult, evaluate_subject};
 use crate::engine::conclusion::ColdStart;
 use crate::engine::evaluator::Evaluator;
 use crate::facts::accepted::Accepted;
+use crate::facts::change::Change;
 use crate::facts::data::Data;
 use crate::facts::outages::Outage;
 use crate::facts::proposal::{Proposal, Stop};
@@ -27,8 +29,9 @@ use crate::probe::snapshot::{Depth, NodeId, Snapshot};
 use crate::report::action::Action;
 use crate::report::{UnattendedStart, Verdict};
 use crate::rules::documentation;
-use crate::rules::restarts::turn::head;
+use crate::rules::protective::protecting;
 use crate::rules::restarts::turn::rounds::stopped_round;
+use crate::rules::restarts::turn::{all_nodes, head};
 use crate::text::template::{Details, fill};
 
 /// Answers whether a step may be taken now. `engine/gate_answer.rs` does everything that the fields don't describe.
@@ -334,6 +337,34 @@ impl<'a> GateQuery<'a> {
         let actions = (self.gate.actions)(self).into_iter();
         let mut own = actions.filter(|action| action.nodes.iter().any(|other| other.id() == node.id()));
         own.find_map(|action| action.config).unwrap_or_default()
+    }
+
+    /// What the starts in the question change, besides what the step itself makes.
+    pub(crate) fn further_changes(&self) -> Vec<(Change, Subject)> {
+        let view = self.view();
+        let mut nodes = self.nodes.clone();
+        if nodes.is_empty() {
+            let is_due = |node: &Subject| node.id().is_some_and(|id| view.proposal.stop.includes(id));
+            nodes.extend(all_nodes(view).into_iter().filter(is_due).chain(view.proposal.file_of));
+        }
+        let of_node = |node| {
+            Change::of_start(node, view)
+                .into_iter()
+                .map(move |change| (change, node))
+        };
+        let changes = nodes.into_iter().flat_map(of_node);
+        changes
+            .filter(|(change, _)| !self.step.makes.contains(change))
+            .collect()
+    }
+
+    /// What a probe must read for this question, beyond the last one.
+    pub(crate) fn missing_content(&self) -> ContentPlan {
+        let further = self
+            .further_changes()
+            .into_iter()
+            .flat_map(|(change, _)| protecting(change));
+        missing_content(further.chain(self.step.needing_data()), self.view())
     }
 
     pub(crate) fn view(&self) -> &ClusterView<'a> {

@@ -1,12 +1,12 @@
 //! What a start or a restart changes. That follows from the cluster, the node and its next file, whichever gate is asked.
 
 use crate::facts::control::is_controlled_by;
-use crate::facts::migration_state::is_migrated;
+use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{all_in_mode, any_in_mode};
 use crate::facts::retired::is_new_broker;
 use crate::facts::start::awaits_only_stopped_brokers;
 use crate::facts::subject::Subject;
-use crate::facts::values::{BrokerMode, Control, Phase};
+use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::settings::{Mode, Settings};
 use crate::probe::snapshot::{NodeId, NodeKind};
@@ -37,6 +37,12 @@ impl Change {
         };
         let occurring = changes.into_iter().filter(|(_, occurs)| *occurs);
         occurring.map(|(change, _)| change).collect()
+    }
+
+    /// Whether the node keeps its mode. Only a harm that was read forbids such a start, because an everyday restart needs
+    /// no access to ZooKeeper, and a stopped controller has no other way to start.
+    pub(crate) fn is_everyday(self, node: Subject) -> bool {
+        self == Self::BeginsMigration && matches!(node, Subject::Controller(_))
     }
 }
 
@@ -72,9 +78,19 @@ fn completes_quorum(id: NodeId, view: &ClusterView<'_>) -> bool {
 }
 
 fn leaves_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {
-    next_mode(id, view) == Some(Mode::KraftBroker)
-        && view.broker(id).is_err()
-        && view.mode(id).last() == Some(BrokerMode::Migration)
-        && view.phase() == Phase::Migrating
-        && is_migrated(view).is_proven()
+    let may_use_zookeeper =
+        || may_have_run(id, BrokerMode::Migration, view) || view.mode(id).last() == Some(BrokerMode::Zookeeper);
+    next_mode(id, view) == Some(Mode::KraftBroker) && may_use_zookeeper() && may_have_two_sides(view)
+}
+
+/// Without the metadata log, the last mode of a stopped broker is unknown. It can then be that of any running broker.
+fn may_have_run(id: NodeId, mode: BrokerMode, view: &ClusterView<'_>) -> bool {
+    let last = view.mode(id).last();
+    last.map_or_else(|| any_in_mode(view, mode).is_proven(), |last| last == mode)
+}
+
+/// Whether the controllers can be in charge, and still write to ZooKeeper.
+fn may_have_two_sides(view: &ClusterView<'_>) -> bool {
+    let is_dual_write = MIGRATION_STATE.is(ZkMigrationState::Migration);
+    is_dual_write.truth(view, Subject::Quorum).may_be() && !is_controlled_by(view, Control::Broker).is_proven()
 }

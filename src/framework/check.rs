@@ -16,7 +16,7 @@ use crate::framework::risk::Risk;
 use crate::framework::scope::Scope;
 use crate::framework::severity::Severity;
 use crate::framework::span::Span;
-use crate::probe::snapshot::{NodeId, Waiver};
+use crate::probe::snapshot::{NodeId, Probe, Waiver};
 
 /// What every check must state. [`check`] turns it into a [`Check`], whose methods add the optional parts.
 ///
@@ -279,6 +279,10 @@ impl Check {
     pub fn waiver(&self) -> Option<Waiver> {
         let risk = self.risk.filter(|risk| risk.covers.is_some())?;
         Some(risk.shared.unwrap_or(Waiver::Id(self.id)))
+    }
+
+    pub(crate) fn lacks_data(&self, probe: &Probe) -> bool {
+        self.reads.is_some_and(|data| data.is_missing(probe))
     }
 
     pub fn blocks(&self) -> bool {

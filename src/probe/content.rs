@@ -19,10 +19,7 @@ pub(crate) async fn read(
     znodes: &Response<Znodes>,
 ) -> Option<Contents> {
     let written = znodes.result.as_ref().ok().and_then(Znodes::written_offset);
-    let log = nodes.values().find_map(|node| node.log.result.as_ref().ok());
-    // Controllers with new disks wait for a metadata migration that has already taken place.
-    let was_migrated = written.is_some() && log.is_none_or(|log| log.awaits_migration());
-    let is_dual_write = was_migrated || log.is_some_and(|log| log.is_dual_write());
+    let log = nodes.values().find_map(|node| node.log.result.as_deref().ok());
     let is_due = context.plan.depth >= Depth::Health && log.is_some_and(|log| is_migration_due(log, nodes));
     let needed = if is_due
         && matches!(
@@ -33,15 +30,12 @@ pub(crate) async fn read(
     } else {
         context.plan.content
     };
-    match needed {
-        ContentPlan::Always | ContentPlan::Rollback => {}
-        ContentPlan::DuringDualWrite if is_dual_write => {}
-        ContentPlan::WithoutAuthorizer if nodes.values().any(is_broker_without_authorizer) => {}
-        ContentPlan::BeforeMigration if znodes.result.is_ok() && !is_dual_write && written.is_none() => {}
-        _ => return None,
+    let lacks_authorizer = needed == ContentPlan::WithoutAuthorizer && nodes.values().any(is_broker_without_authorizer);
+    if !needed.is_due(znodes, log) && !lacks_authorizer {
+        return None;
     }
     // Without the metadata log, there is nothing to compare the states of the partitions with.
-    let has_log_to_compare = log.is_some_and(|log| log.is_dual_write());
+    let has_log_to_compare = log.is_some_and(MetadataLog::is_dual_write);
     let plan = if has_log_to_compare {
         needed
     } else {
@@ -57,7 +51,7 @@ pub(crate) async fn read(
     };
     let has_nothing_to_compare =
         needed == ContentPlan::BeforeMigration || needed == ContentPlan::DuringDualWrite && zookeeper.result.is_err();
-    let mut kraft = if has_nothing_to_compare || log.is_some_and(|log| log.awaits_migration()) {
+    let mut kraft = if has_nothing_to_compare || log.is_some_and(MetadataLog::awaits_migration) {
         Response::default()
     } else {
         metadata_log::read_content(context, nodes, written.unwrap_or(i64::MAX)).await
@@ -75,6 +69,22 @@ pub(crate) async fn read(
         kraft,
         outdated_states,
     })
+}
+
+impl ContentPlan {
+    /// Whether the cluster is in a phase in which this plan reads the content.
+    pub(crate) fn is_due(self, znodes: &Response<Znodes>, log: Option<&MetadataLog>) -> bool {
+        let is_written = znodes.result.as_ref().is_ok_and(|it| it.written_offset().is_some());
+        // Controllers with new disks wait for a metadata migration that has already taken place.
+        let was_migrated = is_written && log.is_none_or(MetadataLog::awaits_migration);
+        let is_dual_write = was_migrated || log.is_some_and(MetadataLog::is_dual_write);
+        match self {
+            Self::Never | Self::Kept | Self::WithoutAuthorizer => false,
+            Self::BeforeMigration => znodes.result.is_ok() && !is_dual_write && !is_written,
+            Self::DuringDualWrite => is_dual_write,
+            Self::Always | Self::Rollback => true,
+        }
+    }
 }
 
 fn is_broker_without_authorizer(node: &Node) -> bool {

@@ -63,11 +63,14 @@ fn is_wanted(plan: &Plan, nodes: &Nodes, znodes: &Response<Znodes>) -> bool {
 
 /// A ZooKeeper broker comes first, because the replicas of such brokers are compared with its ids.
 fn source(nodes: &Nodes) -> Option<&Node> {
-    let has_ids = |node: &&Node| node.topics.result.is_ok() && node.topics.version >= FIRST_WITH_TOPIC_ID;
     nodes
         .values()
-        .filter(has_ids)
+        .filter(|node| has_topic_ids(node))
         .min_by_key(|node| node.role() != Some(Role::ZookeeperBroker))
+}
+
+pub(crate) fn has_topic_ids(node: &Node) -> bool {
+    node.topics.result.is_ok() && node.topics.version >= FIRST_WITH_TOPIC_ID
 }
 
 fn is_reusable(ids: &TopicIds) -> bool {

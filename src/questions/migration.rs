@@ -19,6 +19,6 @@ pub mod signals;
 pub mod slow_stage;
 pub mod soak;
 pub mod stages;
-pub(crate) mod starts;
+pub mod starts;
 pub mod status;
 pub(crate) mod status_file;

@@ -6,15 +6,18 @@ use crate::engine::addendum::Addendum;
 use crate::engine::advice::acceptance::accept_risks;
 use crate::engine::advice::actions::merge_remedies;
 use crate::engine::advice::plan::urgent_actions;
+use crate::engine::changes::{missing_content, require_data};
 use crate::engine::check_result::{CheckResult, verdict, worst_first};
 use crate::engine::conclusion::{Case, Inquiry, Judgement, conclude};
 use crate::engine::coverage::Coverage;
 use crate::engine::evaluator::Evaluator;
 use crate::engine::summary::{first_clause, no_response, summarize};
 use crate::facts::migration_state::is_migrated;
+use crate::facts::mode::all_in_mode;
 use crate::facts::outages::outages;
 use crate::framework::check::unique;
 use crate::framework::question::QuestionKind;
+use crate::probe::ContentPlan;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::clean_up::CLEAN_UP;
 use crate::questions::migration::roadmap::Planner;
@@ -122,7 +125,26 @@ fn obstacles(remaining: &[&'static Step], evaluator: &Evaluator<'_>) -> Vec<Chec
     let others = later.iter().flat_map(|step| step.own_checks()).chain(lasting);
     let others = unique(others.filter(|check| required.iter().all(|known| known.id != check.id)));
     results.extend(evaluator.results(others).into_iter().filter(is_obstacle));
+    if verdict(&results) == Verdict::Complete {
+        results.extend(require_data(next.needing_data(), &evaluator.view));
+    }
     results
+}
+
+/// What a probe must read for the remaining steps, beyond the last one.
+pub(crate) fn content_for_plan(snapshot: &Snapshot) -> ContentPlan {
+    let view = &ClusterView::latest(snapshot);
+    let has_step = |stage: &&&Stage| {
+        stage
+            .milestone
+            .as_ref()
+            .is_some_and(|it| !all_in_mode(view, it.brokers).is_proven())
+    };
+    let steps = STAGES
+        .iter()
+        .filter(has_step)
+        .filter_map(|stage| Some(stage.milestone.as_ref()?.step));
+    missing_content(steps.flat_map(Step::needing_data), view)
 }
 
 /// A doubt only counts if it has a remedy. The others end by themselves, such as those about controllers that don't run yet.

@@ -2,6 +2,7 @@
 //! permits such a change gets it from here.
 
 use crate::framework::check::unique;
+use crate::rules::manual_steps::TOPIC_ZNODES;
 use crate::rules::migration::stored_values::{NO_PADDED_VALUE, ZNODES_CAN_MIGRATE};
 use crate::rules::migration::zookeeper_read::ZOOKEEPER_WAS_READ;
 use crate::rules::prelude::*;
@@ -41,6 +42,35 @@ pub(crate) static PROTECTIVE: &[Check] = &[
     METADATA_IS_DURABLE,
 ];
 
+/// The engine only evaluates this check if a protective check lacks its data, which a live probe always reads.
+pub(super) static SNAPSHOT_HAS_DATA: Check = check(Definition {
+    id: "snapshot-has-data",
+    scope: Cluster,
+    span: Span::Only(Moment::Argument),
+    assertion: DATA_READ.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "has a snapshot with all that the step needs",
+    passed: "the snapshot has all that this step needs",
+    failed: "the snapshot lacks what this step needs",
+    unknown: "can't rule out that this step deletes records or changes who has access",
+    because: "A question only reads what decides its own answer, so its snapshot can lack what another one needs.",
+    source: "the snapshot in --from",
+    manual_steps: &[TOPIC_ZNODES],
+    remedy: Remedy::new(
+        "ask-live-cluster",
+        "Ask the live cluster, or save the snapshot with this question. To see the answer of the other checks, add \
+         --accept snapshot-has-data.",
+    )
+    .on(Targets::Nobody),
+})
+.advises_on_doubt()
+.acceptable(Risk::in_remedy(Loss::Data, Covers::Doubt));
+
+const DATA_READ: Signal<bool> = signal("data for this step", |_, _| {
+    let reason = "this snapshot lacks the topics, settings and ACLs that the step compares";
+    unknown(ErrorKind::NotAsked, reason, None)
+});
+
 pub(crate) fn protecting(change: Change) -> impl Iterator<Item = &'static Check> {
     PROTECTIVE.iter().filter(move |check| check.protects.contains(&change))
 }
@@ -58,7 +88,19 @@ impl Step {
 
     /// The other requirements of the step come from health and from the earlier stage.
     pub(crate) fn lists(&self, check: &Check) -> bool {
-        let is_listed = self.checks.iter().any(|own| own.id == check.id);
-        is_listed || check.protects.iter().any(|change| self.makes.contains(change))
+        self.checks.iter().any(|own| own.id == check.id) || self.is_protected_by(check)
+    }
+
+    pub(crate) fn is_protected_by(&self, check: &Check) -> bool {
+        check.protects.iter().any(|change| self.makes.contains(change))
+    }
+
+    /// The checks whose data a snapshot must have. A step that changes nothing for good doesn't insist on any.
+    pub(crate) fn needing_data(&self) -> Vec<&'static Check> {
+        if self.makes.is_empty() {
+            Vec::new()
+        } else {
+            self.own_checks()
+        }
     }
 }

@@ -7,6 +7,7 @@ use crate::facts::cluster::is_one_cluster;
 use crate::rules::brokers::members::{BROKER_RESPONDS, BROKERS_KNOWN};
 use crate::rules::cluster_id::{OTHER_CLUSTER, SAME_CLUSTER};
 use crate::rules::prelude::*;
+use crate::rules::protective::SNAPSHOT_HAS_DATA;
 use crate::rules::quorum::leader::QUORUM_HAS_LEADER;
 use crate::rules::quorum::split::SEPARATE_QUORUMS;
 use crate::rules::quorum::voters::{CONTROLLER_ANSWERS, CONTROLLERS_KNOWN};
@@ -32,6 +33,11 @@ pub(crate) fn of_silent_node(kind: NodeKind) -> &'static Check {
 /// The check that a node fails while it starts or stops.
 pub(crate) fn of_transition() -> &'static Check {
     &PROCESS_SETTLED
+}
+
+/// The check that is unknown if the snapshot lacks the data of a protective check.
+pub(crate) fn of_missing_data() -> &'static Check {
+    &SNAPSHOT_HAS_DATA
 }
 
 /// The check that becomes unknown if an address has the id of another node.

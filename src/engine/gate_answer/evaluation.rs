@@ -7,7 +7,7 @@
 //! - `evaluate_cluster` is for the whole cluster, or for the turn of one node in a rolling restart. If that node is
 //!   down, the question is about its start, and the results that this start excuses are left out.
 //!
-//! If the step is due, its stop checks follow. The file in `--server-properties` is evaluated last, but its results
+//! If the step is due, its stop checks follow, and the checks for what else its starts change. The file in `--server-properties` is evaluated last, but its results
 //! come first among those with the same status.
 //!
 //! The verdict is "done" whenever `done` is set, whatever the results are. So whatever forbids that answer must unset
@@ -16,12 +16,14 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use crate::engine::absence::{Absence, lacks_response, obstacles};
+use crate::engine::absence::{Absence, lacks_response};
+use crate::engine::changes::{harms, obstacles, require_data};
 use crate::engine::check_result::{CheckResult, evaluate_subject, fails, unknown_node, verdict, worst_first};
 use crate::engine::gate::{GateQuery, Parameter, Steps};
 use crate::engine::gate_answer::server_file::check_file;
 use crate::engine::gate_answer::way_out::{excuse_guards, is_in_the_way};
 use crate::engine::summary::stage_clause;
+use crate::facts::change::Change;
 use crate::facts::outages::{Outage, outages};
 use crate::facts::roles::roles;
 use crate::facts::start::has_no_process;
@@ -34,6 +36,7 @@ use crate::framework::step::{Progress, Queue, Stage, Step, Turn};
 use crate::framework::stop_check::{About, StopCheck};
 use crate::probe::snapshot::NodeKind;
 use crate::report::{FindingStatus, Verdict};
+use crate::rules::protective::protecting;
 use crate::rules::purposes;
 use crate::rules::restarts::start::START_CHECKS;
 use crate::rules::restarts::turn::{all_nodes, head};
@@ -74,7 +77,16 @@ impl GateEvaluation {
         if evaluation.done.is_none() && query.gate.takes_file() {
             evaluation.add_start_failures(query);
         }
+        let changes = if is_due { query.further_changes() } else { Vec::new() };
+        evaluation.add_harms(&changes, query);
         evaluation.try_file(query);
+        if is_due && evaluation.verdict() == Verdict::Complete {
+            let of_mode = changes.iter().filter(|(change, node)| !change.is_everyday(*node));
+            let checks = of_mode.flat_map(|(change, _)| protecting(*change));
+            evaluation
+                .results
+                .extend(require_data(checks.chain(query.step.needing_data()), view));
+        }
         worst_first(&mut evaluation.results);
         evaluation
     }
@@ -106,6 +118,14 @@ impl GateEvaluation {
                 .iter()
                 .map(|node| evaluate_subject(check, query.view(), *node));
             self.results.splice(0..0, results.filter(CheckResult::closes_gate));
+        }
+    }
+
+    fn add_harms(&mut self, changes: &[(Change, Subject)], query: &GateQuery<'_>) {
+        for (change, node) in changes.iter().copied() {
+            let mut results = harms(change, node, &query.evaluator);
+            results.retain(|result| !self.is_closed_by(result.check));
+            self.results.extend(results);
         }
     }
 
@@ -375,9 +395,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
         let node_results = node_checks.iter().map(|check| evaluate_subject(check, view, node));
         if known.contains(&node) || names(node, view).len() > 1 {
             results.extend(node_results);
-            if let Some(taken) = (step.takes)(view, node) {
-                results.extend(obstacles(taken, node, &query.evaluator));
-            }
+            results.extend(obstacles(node, (step.takes)(view, node), &query.evaluator));
         } else {
             // No node is known while the whole cluster is down, but a danger still forbids the start.
             results.extend(node_results.filter(|result| result.finding.status == FindingStatus::Blocked));

@@ -1,32 +1,45 @@
 //! The starts of stopped nodes that take a step of the migration.
 
-use crate::engine::absence::obstacles;
 use crate::engine::advice::actions::merge_remedies;
+use crate::engine::changes::{missing_content, obstacles};
 use crate::engine::check_result::CheckResult;
 use crate::engine::evaluator::Evaluator;
+use crate::probe::ContentPlan;
 use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::brokers_migrated::RUN_KRAFT;
 use crate::report::action::Action;
 use crate::rules::prelude::*;
+use crate::rules::protective::protecting;
 use crate::rules::restarts::old_file::{SHOW_OLD_FILE, start_without};
 use crate::rules::restarts::permission::gate_restart;
 
 pub(crate) fn step_by_start(view: &ClusterView<'_>, node: Subject) -> Option<&'static Step> {
-    Change::of_start(node, view)
-        .into_iter()
-        .find_map(|change| match change {
-            Change::BeginsMigration => Some(&ENTER_MIGRATION),
-            Change::LeavesZookeeper => Some(&RUN_KRAFT),
-            _ => None,
-        })
+    known_changes(node, view).into_iter().find_map(|change| match change {
+        Change::BeginsMigration => Some(&ENTER_MIGRATION),
+        Change::LeavesZookeeper => Some(&RUN_KRAFT),
+        _ => None,
+    })
+}
+
+/// The changes of a node that doesn't respond. A broker whose last mode is unknown might already have changed sides, so
+/// no advice may give it the file of the other side.
+fn known_changes(node: Subject, view: &ClusterView<'_>) -> Vec<Change> {
+    let has_known_mode = node.id().is_some_and(|id| view.mode(id).last().is_some());
+    let mut changes = Change::of_start(node, view);
+    changes.retain(|change| view.node(node).is_err() && (has_known_mode || *change == Change::BeginsMigration));
+    changes
 }
 
 /// The results that forbid the start of this node.
 fn obstacles_of(node: Subject, evaluator: &Evaluator<'_>) -> Vec<CheckResult> {
-    let Some(step) = step_by_start(&evaluator.view, node) else {
-        return Vec::new();
-    };
-    obstacles(step, node, evaluator)
+    obstacles(node, step_by_start(&evaluator.view, node), evaluator)
+}
+
+/// What a probe must read, beyond the last one, before `status` advises the start of the node with this file.
+pub fn content_for_start(node: Subject, snapshot: &Snapshot) -> ContentPlan {
+    let mut view = ClusterView::latest(snapshot);
+    view.proposal.file_of = Some(node);
+    missing_content(known_changes(node, &view).into_iter().flat_map(protecting), &view)
 }
 
 /// `None` unless the node is a stopped broker whose start would take a step that isn't safe.
@@ -37,10 +50,10 @@ pub(crate) fn start_with_old_file(node: Subject, evaluator: &Evaluator<'_>) -> O
     if !matches!(node, Subject::Broker(_)) || !is_stopped {
         return None;
     }
-    let check = obstacles_of(node, evaluator).first()?.check.id;
-    let remedy = Change::of_start(node, &evaluator.view)
+    let remedy = known_changes(node, &evaluator.view)
         .into_iter()
         .find_map(start_without)?;
+    let check = obstacles_of(node, evaluator).first()?.check.id;
     let start = Action::new(remedy, &[node], &evaluator.view);
     Some(start.with("check", check).solving(check))
 }

@@ -71,7 +71,7 @@ fn needs_login(view: &ClusterView<'_>) -> bool {
     failed_read(view).is_some_and(|error| error.kind == ErrorKind::ZookeeperLogin)
 }
 
-/// The first error among the reads that the probe has tried.
+/// The first error among the reads of the topics.
 fn failed_read(view: &ClusterView<'_>) -> Option<Error> {
     let of_session = znodes(view, "/brokers/topics").err().map(|failure| failure.error);
     let of_ids = view.probe.topic_ids.result.as_ref().ok();
@@ -84,6 +84,5 @@ fn failed_read(view: &ClusterView<'_>) -> Option<Error> {
         Ok(_) => None,
         Err(failure) => Some(failure.error),
     };
-    let mut errors = [of_session, of_ids, of_settings].into_iter().flatten();
-    errors.find(|error| error.kind != ErrorKind::NotAsked)
+    of_session.or(of_ids).or(of_settings)
 }

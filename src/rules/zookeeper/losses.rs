@@ -12,7 +12,7 @@ use crate::rules::zookeeper::differences::ZOOKEEPER_HAS_CONTENT;
 use crate::rules::zookeeper::dual_write::{WAIT_FOR_ZOOKEEPER, ZOOKEEPER_GETS_CHANGES};
 use crate::rules::zookeeper::lag::{BOTH_SIDES_READ, MISSING_IN_ZOOKEEPER, are_changes_at_stake, is_zookeeper_current};
 use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS, ZOOKEEPER_NOT_RESTORED};
-use crate::rules::zookeeper::switch::{SAME_ACCESS_IN_ROLLBACK, SAME_RETENTION_IN_ROLLBACK};
+use crate::rules::zookeeper::switch::{self, SAME_ACCESS_IN_ROLLBACK, SAME_RETENTION_IN_ROLLBACK};
 
 pub(crate) const LATER_CHANGES_LOST: &str = "ZooKeeper got its last change at {since}. Later \
     changes of topics, settings, ACLs, quotas and partition leaders are lost.";
@@ -112,7 +112,7 @@ pub(crate) const ZOOKEEPER_HAS_CHANGES: Check = check(Definition {
 
 pub(crate) const HAS_CONTENT: Check = ZOOKEEPER_HAS_CONTENT
     .unless(must_give_up_controllers, SAVE_CHANGES)
-    .when(&CONTENT_COMPARED)
+    .when(&switch::COMPARED)
     .acceptable(Risk::of_failure(
         Loss::Data,
         "Everything that the comparison lists as missing or different in ZooKeeper is lost.",
@@ -195,11 +195,6 @@ static COMPARED: Condition = applies("if the metadata log and ZooKeeper can be c
 static WRITES_CONTINUE: Condition = applies("while the controllers write to ZooKeeper", |view, _| {
     measured(is_compared(view) && !have_writes_stopped(view).is_proven(), None)
 });
-
-static CONTENT_COMPARED: Condition = applies(
-    "if the content of the metadata log and of ZooKeeper was read",
-    |view, _| measured(with_zookeeper(view).is_ok(), None),
-);
 
 static ANY_COMPARISON: Condition = applies("if the metadata log and ZooKeeper can be compared", |view, _| {
     measured(is_compared(view) || with_zookeeper(view).is_ok(), None)

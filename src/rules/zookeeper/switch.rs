@@ -6,10 +6,11 @@
 use std::fmt;
 
 use crate::facts::migration_state::is_migrated;
+use crate::facts::zookeeper::znodes;
 use crate::kafka::server_properties::settings::{LISTENERS, items};
 use crate::probe::certificates::protocol;
 use crate::probe::snapshot::content::{Item, Kind, Value};
-use crate::rules::content::{Difference, State, has_items, with_zookeeper, zookeeper_content};
+use crate::rules::content::{Comparison, Difference, State, has_items, with_zookeeper, zookeeper_content};
 use crate::rules::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
 use crate::rules::prelude::*;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
@@ -130,18 +131,28 @@ pub(crate) const ACCESS_COMPARED_IN_ROLLBACK: Check = ACCESS_COMPARED
     .when(&COMPARED_IN_ROLLBACK)
     .protects(&[Change::ReturnsToZookeeper]);
 
+/// Without a leader of the controllers, the state of the migration is unknown, but a broker can still start.
 static HAS_TWO_SIDES: Condition = applies("once the metadata has been migrated", |view, _| {
-    measured(is_migrated(view).is_proven(), None)
+    let leaves = |node| view.node(node).is_err() && Change::of_start(node, view).contains(&Change::LeavesZookeeper);
+    measured(
+        is_migrated(view).is_proven() || view.proposal.file_of.is_some_and(leaves),
+        None,
+    )
 });
 
-static COMPARED: Condition = applies(
-    "if the content of the metadata log and of ZooKeeper was read",
-    |view, _| measured(with_zookeeper(view).is_ok(), None),
-);
+/// Another check reports a side that can't be read, if the step needs both.
+pub(super) static COMPARED: Condition = Condition {
+    is_reported_elsewhere: true,
+    ..applies(
+        "if the content of the metadata log and of ZooKeeper was read",
+        |view, _| with_zookeeper(view).and_then(|_| measured(true, None)),
+    )
+};
 
-static COMPARED_IN_ROLLBACK: Condition = applies("in a rollback, if both sides were read", |view, _| {
-    measured(with_zookeeper(view).is_ok(), None)
-});
+static COMPARED_IN_ROLLBACK: Condition = Condition {
+    text: "in a rollback, if both sides were read",
+    ..COMPARED
+};
 
 const OTHER_ACCESS: Signal<u64> = signal("number of users and ACLs that differ", |view, _| {
     count(view, |it| is_access(it.item))
@@ -205,17 +216,21 @@ impl fmt::Display for Side<'_> {
     }
 }
 
-/// ACLs only matter to an authorizer, and users only to a listener with SASL. A snapshot without any content wasn't
-/// taken for this step.
+/// A probe doesn't read the content of a ZooKeeper that fails, so that failure is the cause.
+fn both_sides<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>> {
+    znodes(view, "/config")?;
+    with_zookeeper(view)
+}
+
+/// ACLs only matter to an authorizer, and users only to a listener with SASL.
 const ACCESS_READ: Signal<bool> = signal("users and ACLs on both sides", |view, _| {
     let needs_acls = !any_broker_has_authorizer(view).is_ok_and(|has_any| !has_any);
-    let mut of_brokers = view.brokers().flat_map(|node| &node.configs.result);
-    let needs_users = of_brokers.any(uses_sasl) && has_items(view, &[Kind::ScramUsers]).may_be();
-    let denied = match with_zookeeper(view) {
+    let mut of_brokers = view.brokers().flat_map(|node| &node.configs.result).peekable();
+    let may_use_sasl = of_brokers.peek().is_none() || of_brokers.any(uses_sasl);
+    let needs_users = may_use_sasl && has_items(view, &[Kind::ScramUsers]).may_be();
+    let denied = match both_sides(view) {
         Ok(comparison) => comparison.denied,
-        Err(failure) if (needs_acls || needs_users) && failure.error.kind != ErrorKind::NotAsked => {
-            return unavailable(failure.error, None);
-        }
+        Err(failure) if needs_acls || needs_users => return unavailable(failure.error, None),
         Err(_) => return measured(true, None),
     };
     let mut kinds = [(Kind::ScramUsers, needs_users), (Kind::Acls, needs_acls)].into_iter();
