@@ -31,6 +31,7 @@ impl Change {
             Subject::Broker(id) if view.knows_broker(id) && !is_new_broker(view, id) => vec![
                 (Self::BeginsMigration, is_last_to_register(id, view)),
                 (Self::LeavesZookeeper, leaves_zookeeper(id, view)),
+                (Self::ReturnsToZookeeper, returns_to_zookeeper(id, view)),
             ],
             Subject::Controller(id) => vec![(Self::BeginsMigration, completes_quorum(id, view))],
             _ => Vec::new(),
@@ -81,6 +82,12 @@ fn leaves_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {
     let may_use_zookeeper =
         || may_have_run(id, BrokerMode::Migration, view) || view.mode(id).last() == Some(BrokerMode::Zookeeper);
     next_mode(id, view) == Some(Mode::KraftBroker) && may_use_zookeeper() && may_have_two_sides(view)
+}
+
+fn returns_to_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {
+    next_mode(id, view).is_some_and(|mode| !mode.is_kraft())
+        && may_have_run(id, BrokerMode::Kraft, view)
+        && may_have_two_sides(view)
 }
 
 /// Without the metadata log, the last mode of a stopped broker is unknown. It can then be that of any running broker.

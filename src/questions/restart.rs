@@ -13,6 +13,7 @@ use crate::facts::outages::outages;
 use crate::facts::retired::is_new_broker;
 use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_useless};
+use crate::questions::migration::comparison::comparison_of_start;
 use crate::questions::migration::starts::{ask_with_old_file, start_with_old_file, step_by_start};
 use crate::questions::unattended_start;
 use crate::report::Report;
@@ -42,6 +43,7 @@ use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 pub static GATE: Gate = Gate {
     parameter: Parameter::Nodes,
     documentation: documentation::RESTARTS,
+    addendum: comparison_of_start,
     other_actions: Some(other_actions),
     unattended_start: unattended_start::judge,
     ..Gate::new(

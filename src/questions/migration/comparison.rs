@@ -7,6 +7,7 @@ use crate::report::Verdict;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::rules::content::with_zookeeper;
 use crate::rules::prelude::*;
+use crate::rules::protective::protecting;
 
 /// Only an open gate explains why it has compared nothing. A closed gate has more urgent problems to report.
 pub(crate) fn comparison_with_zookeeper(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
@@ -23,5 +24,18 @@ pub(crate) fn comparison_with_zookeeper(query: &GateQuery<'_>, verdict: Verdict)
     Addendum {
         comparisons: Vec::from_iter(comparison),
         ..Addendum::default()
+    }
+}
+
+/// A gate whose own step needs no comparison only shows one that can be why it is closed.
+pub(crate) fn comparison_of_start(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
+    let mut checks = query
+        .further_changes()
+        .into_iter()
+        .flat_map(|(change, _)| protecting(change));
+    if verdict == Verdict::Blocked && checks.any(|check| check.reads == Some(Data::BothSides)) {
+        comparison_with_zookeeper(query, verdict)
+    } else {
+        Addendum::default()
     }
 }

@@ -6,7 +6,7 @@ use crate::engine::addendum::Addendum;
 use crate::engine::gate::GateQuery;
 use crate::engine::problems::add_new;
 use crate::probe::snapshot::content::{Item, Kind};
-use crate::questions::migration::comparison::comparison_with_zookeeper;
+use crate::questions::migration::comparison::{comparison_of_start, comparison_with_zookeeper};
 use crate::report::Verdict;
 use crate::report::comparison::{Comparison, Counterpart, Difference};
 use crate::rules::content::{ServedTopics, State, served_topics, with_zookeeper};
@@ -14,9 +14,9 @@ use crate::rules::zookeeper::losses::HAS_TOPICS;
 
 /// The topics of the brokers stand in for a metadata log that can't be read, and add to one that the brokers have left.
 pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
-    // A step that can't lose anything, such as the start of a broker, doesn't print losses that close no gate.
-    if query.step.checks.iter().all(|check| check.id != HAS_TOPICS.id) {
-        return Addendum::default();
+    // The start of a broker doesn't print losses that close no gate.
+    if !query.step.lists(&HAS_TOPICS) {
+        return comparison_of_start(query, verdict);
     }
     let mut addendum = comparison_with_zookeeper(query, verdict);
     if verdict == Verdict::Done {

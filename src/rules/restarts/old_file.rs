@@ -11,6 +11,7 @@ pub(crate) fn start_without(change: Change) -> Option<&'static Remedy> {
     match change {
         Change::BeginsMigration => Some(&START_WITHOUT_FLAG),
         Change::LeavesZookeeper => Some(&START_WITH_ZOOKEEPER),
+        Change::ReturnsToZookeeper => Some(&START_IN_KRAFT),
         _ => None,
     }
 }
@@ -37,3 +38,10 @@ const START_WITH_ZOOKEEPER: Remedy = START_WITHOUT_FLAG
          which isn't safe while {check} fails. Then run {question}.",
     )
     .config(|view, broker| broker.id().map_or_default(|id| start_in_migration_mode(view, id)));
+
+const START_IN_KRAFT: Remedy = START_NODE
+    .worded(
+        "Start {nodes} with its old file, in KRaft mode. The new file would return it to ZooKeeper, which isn't safe \
+         while {check} fails. Then run {question}.",
+    )
+    .refers_to(|_| Question::gate("rollback"));
