@@ -15,7 +15,9 @@ use crate::rules::topics::ids::{REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID, ZOO
 use crate::rules::zookeeper::losses::{
     CAN_STORE, HAS_CONTENT, NO_ACCESS_RETURNS, NO_RETENTION_RETURNS, ZOOKEEPER_COMPARED,
 };
-use crate::rules::zookeeper::switch::{ACCESS_COMPARED, ACCESS_COMPARED_IN_ROLLBACK, SAME_ACCESS, SAME_RETENTION};
+use crate::rules::zookeeper::switch::{
+    ACCESS_COMPARED, ACCESS_COMPARED_IN_ROLLBACK, RETENTION_COMPARED, SAME_ACCESS, SAME_RETENTION,
+};
 
 pub(crate) static PROTECTIVE: &[Check] = &[
     ZOOKEEPER_WAS_READ,
@@ -33,6 +35,7 @@ pub(crate) static PROTECTIVE: &[Check] = &[
     SAME_ACCESS,
     SAME_RETENTION,
     ACCESS_COMPARED,
+    RETENTION_COMPARED,
     ZOOKEEPER_COMPARED,
     CAN_STORE,
     HAS_CONTENT,

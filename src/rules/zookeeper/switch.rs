@@ -126,6 +126,35 @@ pub(crate) const ACCESS_COMPARED: Check = check(Definition {
 .protects(&[Change::LeavesZookeeper])
 .reads(Data::BothSides);
 
+pub(crate) const RETENTION_COMPARED: Check = check(Definition {
+    id: "retention-compared",
+    scope: Quorum,
+    span: Span::Only(Moment::Start),
+    assertion: RETENTION_READ.is(true),
+    failure: Failure::Problem(Severity::Error),
+    predicate: "shows the settings of its topics on both sides",
+    passed: "the settings of the topics were read on both sides",
+    failed: "the settings of the topics weren't compared",
+    unknown: "can't rule out that this step deletes records",
+    because: "After a tool has changed a retention directly in ZooKeeper, KRaft still has the former one.",
+    source: SOURCE,
+    manual_steps: &[TOPIC_ZNODES],
+    remedy: Remedy::new(
+        "compare-retention",
+        "Ask on a host that can read ZooKeeper, as a user who may read the metadata log. Otherwise, make sure yourself \
+         that no tool has changed a topic with --zookeeper since the metadata migration.",
+    )
+    .on(Targets::Nobody),
+})
+.when(&HAS_TWO_SIDES)
+.advises_on_doubt()
+.acceptable(Risk::of_doubt(
+    Loss::Data,
+    "If KRaft has a shorter retention than ZooKeeper, the broker deletes the older records.",
+))
+.protects(&[Change::LeavesZookeeper])
+.reads(Data::BothSides);
+
 /// `zookeeper-compared` closes a rollback if a whole side can't be read.
 pub(crate) const ACCESS_COMPARED_IN_ROLLBACK: Check = ACCESS_COMPARED
     .when(&COMPARED_IN_ROLLBACK)
@@ -221,6 +250,14 @@ fn both_sides<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>> {
     znodes(view, "/config")?;
     with_zookeeper(view)
 }
+
+const RETENTION_READ: Signal<bool> = signal("settings on both sides", |view, _| {
+    if both_sides(view)?.denied.contains(&Kind::TopicSettings) {
+        let reason = "ZooKeeper only shows the settings of the topics to the brokers";
+        return unknown(ErrorKind::ZookeeperLogin, reason, None);
+    }
+    measured(true, None)
+});
 
 /// ACLs only matter to an authorizer, and users only to a listener with SASL.
 const ACCESS_READ: Signal<bool> = signal("users and ACLs on both sides", |view, _| {
