@@ -19,6 +19,8 @@ pub enum Change {
     LeavesZookeeper,
     /// A broker takes them from ZooKeeper again.
     ReturnsToZookeeper,
+    /// The next active controller replaces the content of ZooKeeper, which a broker still uses.
+    RewritesZookeeper,
     /// The controllers stop for good, and only what ZooKeeper has remains.
     BrokersTakeOver,
     Finalizes,
@@ -33,7 +35,10 @@ impl Change {
                 (Self::LeavesZookeeper, leaves_zookeeper(id, view)),
                 (Self::ReturnsToZookeeper, returns_to_zookeeper(id, view)),
             ],
-            Subject::Controller(id) => vec![(Self::BeginsMigration, completes_quorum(id, view))],
+            Subject::Controller(id) => vec![
+                (Self::BeginsMigration, completes_quorum(id, view)),
+                (Self::RewritesZookeeper, rewrites_zookeeper(id, view)),
+            ],
             _ => Vec::new(),
         };
         let occurring = changes.into_iter().filter(|(_, occurs)| *occurs);
@@ -43,7 +48,11 @@ impl Change {
     /// Whether the node keeps its mode. Only a harm that was read forbids such a start, because an everyday restart needs
     /// no access to ZooKeeper, and a stopped controller has no other way to start.
     pub(crate) fn is_everyday(self, node: Subject) -> bool {
-        self == Self::BeginsMigration && matches!(node, Subject::Controller(_))
+        match self {
+            Self::BeginsMigration => matches!(node, Subject::Controller(_)),
+            Self::RewritesZookeeper => true,
+            Self::LeavesZookeeper | Self::ReturnsToZookeeper | Self::BrokersTakeOver | Self::Finalizes => false,
+        }
     }
 }
 
@@ -87,6 +96,14 @@ fn leaves_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {
 fn returns_to_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {
     next_mode(id, view).is_some_and(|mode| !mode.is_kraft())
         && may_have_run(id, BrokerMode::Kraft, view)
+        && may_have_two_sides(view)
+}
+
+/// Only the stop of the leader causes an election.
+fn rewrites_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {
+    let uses_zookeeper = |broker: &NodeId| view.mode(*broker).last().is_some_and(|mode| mode != BrokerMode::Kraft);
+    view.live_leader().is_ok_and(|leader| leader.id() == id)
+        && view.known_brokers.iter().any(uses_zookeeper)
         && may_have_two_sides(view)
 }
 

@@ -333,7 +333,7 @@ impl<'a> Sides<'a> {
 
     /// Whether the controller has yet to write this item to ZooKeeper. A setting is also pending if its topic is,
     /// because the deletion of a topic deletes its settings.
-    fn is_pending(&self, item: &Item) -> bool {
+    pub(crate) fn is_pending(&self, item: &Item) -> bool {
         let pending = &self.kraft.pending;
         pending.contains(item) || topic_of_setting(item).is_some_and(|topic| pending.contains(&topic))
     }

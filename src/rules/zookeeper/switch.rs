@@ -1,4 +1,5 @@
-//! What changes for users and records when a broker switches between ZooKeeper and KRaft.
+//! What changes for users and records when a broker switches between ZooKeeper and KRaft, or when a new active controller
+//! overwrites the ZooKeeper of a broker.
 //!
 //! A broker takes its users, ACLs and settings from the side that it uses. The sides differ after a failed write, and
 //! after a tool has written directly to ZooKeeper. Nothing shows which side is newer, so a person decides.
@@ -10,7 +11,7 @@ use crate::facts::zookeeper::znodes;
 use crate::kafka::server_properties::settings::{LISTENERS, items};
 use crate::probe::certificates::protocol;
 use crate::probe::snapshot::content::{Item, Kind, Value};
-use crate::rules::content::{Comparison, Difference, State, has_items, with_zookeeper, zookeeper_content};
+use crate::rules::content::{Comparison, Difference, Sides, State, has_items, with_zookeeper, zookeeper_content};
 use crate::rules::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
 use crate::rules::prelude::*;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
@@ -40,7 +41,8 @@ pub(crate) const SAME_ACCESS: Check = check(Definition {
     passed: "the step changes no user and no ACL",
     failed: "this step changes who has access, because ZooKeeper and KRaft differ[: {value}]{examples}",
     unknown: "can't tell whether this step changes who has access",
-    because: "A deleted user, an old password or a removed ACL works again on a broker that switches sides.",
+    because: "A deleted user, an old password or a removed ACL works again on a broker that switches sides. A new \
+        active controller has the same effect on the brokers that use ZooKeeper.",
     source: SOURCE,
     manual_steps: &[ACLS_LISTED],
     remedy: REPEAT_CHANGES,
@@ -51,7 +53,7 @@ pub(crate) const SAME_ACCESS: Check = check(Definition {
     Loss::Irreversible,
     "The listed users and ACLs of the other side then apply, even if somebody has revoked them.",
 ))
-.protects(&[Change::LeavesZookeeper])
+.protects(&[Change::LeavesZookeeper, Change::RewritesZookeeper])
 .reads(Data::BothSides);
 
 pub(crate) const SAME_RETENTION: Check = check(Definition {
@@ -64,7 +66,8 @@ pub(crate) const SAME_RETENTION: Check = check(Definition {
     passed: "the step changes no setting that keeps records",
     failed: "this step can delete records, because ZooKeeper and KRaft differ[: {value}]{examples}",
     unknown: "can't tell whether this step changes a setting that keeps records",
-    because: "A broker that switches sides applies the retention of the other side.",
+    because: "A broker that switches sides applies the retention of the other side. A new active controller gives \
+        the retention of KRaft to the brokers that use ZooKeeper.",
     source: SOURCE,
     manual_steps: &[TOPIC_ZNODES],
     remedy: REPEAT_CHANGES,
@@ -75,7 +78,7 @@ pub(crate) const SAME_RETENTION: Check = check(Definition {
     Loss::Data,
     "The settings of the other side then apply, and nothing brings back the records that they delete.",
 ))
-.protects(&[Change::LeavesZookeeper])
+.protects(&[Change::LeavesZookeeper, Change::RewritesZookeeper])
 .reads(Data::BothSides);
 
 // In a rollback, `zookeeper-has-content` reports all that ZooKeeper lacks or has with another value.
@@ -183,8 +186,10 @@ static COMPARED_IN_ROLLBACK: Condition = Condition {
     ..COMPARED
 };
 
+/// A change that the controller has yet to write was made through the brokers, so somebody wants it.
 const OTHER_ACCESS: Signal<u64> = signal("number of users and ACLs that differ", |view, _| {
-    count(view, |it| is_access(it.item))
+    let sides = Sides::of(view)?;
+    count(view, |it| is_access(it.item) && !sides.is_pending(it.item))
 });
 
 const ACCESS_ONLY_IN_ZOOKEEPER: Signal<u64> = signal("number of users and ACLs that only ZooKeeper has", |view, _| {
@@ -194,11 +199,13 @@ const ACCESS_ONLY_IN_ZOOKEEPER: Signal<u64> = signal("number of users and ACLs t
 /// A setting that only KRaft has was set through the brokers, so somebody wants it.
 const OTHER_RETENTION: Signal<u64> = signal("number of settings that KRaft drops or weakens", |view, _| {
     let (kraft, zookeeper) = (with_zookeeper(view)?.reference, &zookeeper_content(view)?.0.items);
+    let sides = Sides::of(view)?;
     count(view, |it| {
-        protection(it.item).is_some_and(|protection| match (zookeeper.get(it.item), kraft.get(it.item)) {
-            (Some(Value::Text(before)), Some(Value::Text(after))) => protection.is_weakened(before, after),
-            (before, _) => before.is_some(),
-        })
+        !sides.is_pending(it.item)
+            && protection(it.item).is_some_and(|protection| match (zookeeper.get(it.item), kraft.get(it.item)) {
+                (Some(Value::Text(before)), Some(Value::Text(after))) => protection.is_weakened(before, after),
+                (before, _) => before.is_some(),
+            })
     })
 });
 
