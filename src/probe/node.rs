@@ -148,9 +148,23 @@ impl ConfigRequest {
         let names = properties(Depth::Upgrade);
         let result = response
             .result
-            .map(|configs| configs.with_changes_only(names, changed_settings::needs_value));
+            .map(|configs| configs.with_changes_only(names, keeps_value));
         Response { result, ..response }
     }
+}
+
+/// Whether a snapshot has the value of this setting, if a node that reports all settings has changed it.
+pub(crate) fn keeps_value(name: &str) -> bool {
+    const DEFAULTS_OF_TOPICS: [&str; 7] = [
+        "log.retention.minutes",
+        "log.retention.hours",
+        "log.cleaner.min.compaction.lag.ms",
+        "log.cleaner.delete.retention.ms",
+        "log.message.timestamp.type",
+        "min.insync.replicas",
+        "unclean.leader.election.enable",
+    ];
+    RETENTION.contains(&name) || DEFAULTS_OF_TOPICS.contains(&name) || changed_settings::needs_value(name)
 }
 
 pub(crate) async fn configs(

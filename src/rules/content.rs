@@ -324,6 +324,11 @@ impl<'a> Sides<'a> {
         })
     }
 
+    /// The items of ZooKeeper, and those of KRaft.
+    pub(crate) fn items(&self) -> (&'a Items, &'a Items) {
+        (&self.zookeeper.items, &self.kraft.items)
+    }
+
     fn differences(&self, with_pending: bool) -> Vec<Difference<'a>> {
         let mut differences = differences(&self.kraft.items, &self.zookeeper.items);
         differences.retain(|difference| !self.zookeeper.denied.contains(&difference.item.kind()));

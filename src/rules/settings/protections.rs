@@ -10,7 +10,9 @@
 use std::fmt;
 
 use crate::framework::loss::Loss;
+use crate::kafka::model::DEFAULT_CONFIG;
 use crate::kafka::server_properties::settings::{Mode, Settings, ZOOKEEPER_ACLS, items};
+use crate::probe::snapshot::Configs;
 
 #[derive(Debug)]
 pub(crate) struct Protection {
@@ -184,9 +186,14 @@ impl Protection {
         PROTECTIONS.iter().find(has_name)
     }
 
-    /// Both values must have the same unit.
-    pub(crate) fn is_weakened(&self, before: &str, after: &str) -> bool {
-        self.weaker.holds((before, 1), (after, 1))
+    /// Compares two dynamic values. `None` stands for the value of `broker`, and an unknown one can be weaker.
+    pub(crate) fn is_weakened(&self, before: Option<&str>, after: Option<&str>, broker: Option<&Settings>) -> bool {
+        let default = broker.and_then(|broker| self.applied(broker));
+        let default = default.and_then(|it| Some((it.value?, it.factor)));
+        let [before, after] = [before, after].map(|value| value.map(|value| (value, 1)).or(default));
+        before
+            .zip(after)
+            .is_none_or(|(before, after)| self.weaker.holds(before, after))
     }
 
     fn applied<'a>(&self, settings: &'a Settings) -> Option<Applied<'a>> {
@@ -214,6 +221,13 @@ impl Protection {
             after,
         })
     }
+}
+
+/// The protections that a node reports with another value than the default of Kafka.
+pub(crate) fn protecting_lines(configs: &Configs) -> Settings {
+    let names = PROTECTIONS.iter().flat_map(Protection::names);
+    let own = names.filter(|name| configs.source(name).is_some_and(|source| source != DEFAULT_CONFIG));
+    Settings::of_values(own.map(|name| (name, configs.value(name))))
 }
 
 pub(crate) fn weakenings<'a>(before: &'a Settings, after: &'a Settings) -> impl Iterator<Item = Weakening<'a>> {
@@ -264,5 +278,21 @@ impl fmt::Display for Applied<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let default = if self.is_default { "the default " } else { "" };
         write!(f, "{default}{}={}", self.name, self.value.unwrap_or_default())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::probe::node::keeps_value;
+
+    #[test]
+    fn a_gate_keeps_every_default_of_a_topic() {
+        let of_topics = PROTECTIONS.iter().filter(|it| it.of_topic.is_some());
+        let lost: Vec<&str> = of_topics
+            .flat_map(Protection::names)
+            .filter(|name| !keeps_value(name))
+            .collect();
+        assert_eq!(lost, [""; 0]);
     }
 }

@@ -8,14 +8,15 @@ use std::fmt;
 
 use crate::facts::migration_state::is_migrated;
 use crate::facts::zookeeper::znodes;
-use crate::kafka::server_properties::settings::{LISTENERS, items};
+use crate::kafka::server_properties::settings::{LISTENERS, Settings, items};
 use crate::probe::certificates::protocol;
-use crate::probe::snapshot::content::{Item, Kind, Value};
+use crate::probe::snapshot::content::{Item, Items, Kind, Value};
 use crate::rules::content::{Comparison, Difference, Sides, State, has_items, with_zookeeper, zookeeper_content};
 use crate::rules::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
 use crate::rules::prelude::*;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
-use crate::rules::settings::protections::Protection;
+use crate::rules::server_file::NextFile;
+use crate::rules::settings::protections::{Protection, protecting_lines};
 use crate::rules::zookeeper::dual_write::RESTART_LEADER;
 
 const SOURCE: &str =
@@ -196,32 +197,71 @@ const ACCESS_ONLY_IN_ZOOKEEPER: Signal<u64> = signal("number of users and ACLs t
     count(view, |it| is_access(it.item) && it.state == State::Extra)
 });
 
-/// A setting that only KRaft has was set through the brokers, so somebody wants it.
-const OTHER_RETENTION: Signal<u64> = signal("number of settings that KRaft drops or weakens", |view, _| {
-    let (kraft, zookeeper) = (with_zookeeper(view)?.reference, &zookeeper_content(view)?.0.items);
+/// A setting that only KRaft has can have been deleted in ZooKeeper, so it counts like any other difference.
+const OTHER_RETENTION: Signal<u64> = signal("number of settings that are weaker in KRaft", |view, _| {
     let sides = Sides::of(view)?;
+    let (zookeeper, kraft) = sides.items();
+    let defaults = defaults_of_brokers(view, [zookeeper, kraft]);
     count(view, |it| {
-        !sides.is_pending(it.item)
-            && protection(it.item).is_some_and(|protection| match (zookeeper.get(it.item), kraft.get(it.item)) {
-                (Some(Value::Text(before)), Some(Value::Text(after))) => protection.is_weakened(before, after),
-                (before, _) => before.is_some(),
-            })
+        !sides.is_pending(it.item) && is_weakened(it.item, zookeeper, kraft, &defaults)
     })
 });
 
-const RETENTION_ONLY_IN_ZOOKEEPER: Signal<u64> = signal("number of settings that only ZooKeeper has", |view, _| {
-    count(view, |it| protection(it.item).is_some() && it.state == State::Extra)
-});
+const RETENTION_ONLY_IN_ZOOKEEPER: Signal<u64> =
+    signal("number of weaker settings that only ZooKeeper has", |view, _| {
+        let (zookeeper, kraft) = Sides::of(view)?.items();
+        let defaults = defaults_of_brokers(view, [zookeeper, kraft]);
+        count(view, |it| {
+            it.state == State::Extra && is_weakened(it.item, kraft, zookeeper, &defaults)
+        })
+    });
 
 fn is_access(item: &Item) -> bool {
     matches!(item.kind(), Kind::Acls | Kind::ScramUsers)
 }
 
-fn protection(item: &Item) -> Option<&'static Protection> {
-    match item {
-        Item::TopicSetting { name, .. } | Item::BrokerSetting { name, .. } => Protection::named(name),
+/// Whether the item is a setting that keeps fewer records `after`. Where a side lacks it, the default of a broker applies.
+fn is_weakened(item: &Item, before: &Items, after: &Items, defaults: &[Settings]) -> bool {
+    let (Item::TopicSetting { name, .. } | Item::BrokerSetting { name, .. }) = item else {
+        return false;
+    };
+    let Some(protection) = Protection::named(name) else {
+        return false;
+    };
+    let [before, after] = [before, after].map(|side| match side.get(item) {
+        Some(Value::Text(value)) => Some(&**value),
         _ => None,
+    });
+    // A broker reports its dynamic value, which hides the one that would replace it.
+    let is_hidden = matches!(item, Item::BrokerSetting { .. }) && after.is_none();
+    if is_hidden || defaults.is_empty() {
+        return protection.is_weakened(before, after, None);
     }
+    defaults
+        .iter()
+        .any(|broker| protection.is_weakened(before, after, Some(broker)))
+}
+
+/// What each running broker applies to a topic without its own value. If all are down, the next file stands in, unless
+/// a dynamic setting can replace its lines.
+fn defaults_of_brokers(view: &ClusterView<'_>, sides: [&Items; 2]) -> Vec<Settings> {
+    let running = view
+        .brokers()
+        .flat_map(|node| &node.configs.result)
+        .filter(|it| it.is_whole);
+    let defaults: Vec<Settings> = running.map(protecting_lines).collect();
+    let is_dynamic =
+        |item: &Item| matches!(item, Item::BrokerSetting { name, .. } if Protection::named(name).is_some());
+    if !defaults.is_empty()
+        || sides
+            .iter()
+            .flat_map(|side| side.0.iter())
+            .any(|(item, _)| is_dynamic(item))
+    {
+        return defaults;
+    }
+    let file = NextFile::of_question(view).filter(|file| file.settings.mode().is_broker());
+    Vec::from_iter(file.map(|file| file.settings.clone()))
 }
 
 fn count(view: &ClusterView<'_>, matters: impl Fn(&Difference<'_>) -> bool) -> SignalResult<u64> {
