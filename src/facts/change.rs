@@ -6,9 +6,12 @@ use crate::facts::mode::{all_in_mode, any_in_mode};
 use crate::facts::retired::is_new_broker;
 use crate::facts::start::awaits_only_stopped_brokers;
 use crate::facts::subject::Subject;
+use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
-use crate::kafka::server_properties::settings::{Mode, Settings};
+use crate::kafka::server_properties::settings::Mode;
+use crate::probe::snapshot::log::{MIGRATION, PRE_MIGRATION};
+use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, NodeKind};
 
 /// A change whose harm can't be undone. `rules/protective.rs` lists the checks that protect each.
@@ -23,6 +26,7 @@ pub enum Change {
     RewritesZookeeper,
     /// The controllers stop for good, and only what ZooKeeper has remains.
     BrokersTakeOver,
+    /// A controller starts without the migration flag, and its election ends the migration.
     Finalizes,
 }
 
@@ -38,6 +42,7 @@ impl Change {
             Subject::Controller(id) => vec![
                 (Self::BeginsMigration, completes_quorum(id, view)),
                 (Self::RewritesZookeeper, rewrites_zookeeper(id, view)),
+                (Self::Finalizes, finalizes(id, view)),
             ],
             _ => Vec::new(),
         };
@@ -57,14 +62,14 @@ impl Change {
 }
 
 /// `None` unless the question has the file of this node.
-fn next_file<'a>(id: NodeId, view: &ClusterView<'a>) -> Option<&'a Settings> {
-    let trial = view.probe.trial.as_deref()?;
-    (trial.id == id && view.proposal.file_of.is_some()).then_some(&trial.settings)
+fn trial<'a>(id: NodeId, view: &ClusterView<'a>) -> Option<&'a Trial> {
+    let trial = view.probe.trial.as_deref();
+    trial.filter(|trial| trial.id == id && view.proposal.file_of.is_some())
 }
 
 /// `None` if the node keeps its mode, as far as the question shows.
 fn next_mode(id: NodeId, view: &ClusterView<'_>) -> Option<Mode> {
-    view.proposal.mode.or_else(|| Some(next_file(id, view)?.mode()))
+    view.proposal.mode.or_else(|| Some(trial(id, view)?.settings.mode()))
 }
 
 /// Without its file, a broker that has failed is expected to start in migration mode if the others have, as `status`
@@ -105,6 +110,23 @@ fn rewrites_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {
     view.live_leader().is_ok_and(|leader| leader.id() == id)
         && view.known_brokers.iter().any(uses_zookeeper)
         && may_have_two_sides(view)
+}
+
+/// Without a leader, the log on the disk of the controller shows the state. Silence proves nothing, because every
+/// finalized cluster must be able to start after an outage.
+fn finalizes(id: NodeId, view: &ClusterView<'_>) -> bool {
+    if !next_mode(id, view).is_some_and(|mode| mode.is_controller() && !mode.has_flag()) {
+        return false;
+    }
+    let on_disk = trial(id, view).and_then(|trial| trial.host.as_ref()?.migration_state);
+    let is_unfinished = MIGRATION_STATE
+        .at_most(ZkMigrationState::Migration)
+        .truth(view, Subject::Quorum);
+    match (is_unfinished, on_disk) {
+        (Truth::Unknown, Some(state)) => [PRE_MIGRATION, MIGRATION].contains(&state),
+        (Truth::Unknown, None) => any_in_mode(view, BrokerMode::Migration).is_proven(),
+        (known, _) => known.is_proven(),
+    }
 }
 
 /// Without the metadata log, the last mode of a stopped broker is unknown. It can then be that of any running broker.

@@ -6,6 +6,7 @@ mod disks;
 mod host;
 mod jvm;
 mod listeners;
+mod migration_state;
 mod own_file;
 mod partitions;
 mod process;

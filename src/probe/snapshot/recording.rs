@@ -11,7 +11,7 @@ use crate::kafka::model::{BrokerLists, omit_repeated, restore_omitted};
 use crate::probe::snapshot::Snapshot;
 
 /// Must change with every change of a recorded type.
-const FORMAT_VERSION: u32 = 14;
+const FORMAT_VERSION: u32 = 15;
 /// The oldest format that can be read. It has no sources of properties, and no epochs of controllers in ZooKeeper.
 const OLDEST_READ: u32 = 4;
 

@@ -9,7 +9,7 @@ use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage};
 
 use rustix::process::{FlockType, fcntl_getlk};
 
-const METADATA_LOG: &str = "__cluster_metadata-0";
+pub(super) const METADATA_LOG: &str = "__cluster_metadata-0";
 
 /// A broker creates this file in each log directory at its start, and writes its high watermarks to it every five
 /// seconds (`ReplicaManager.scala`).

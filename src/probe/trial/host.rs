@@ -19,6 +19,7 @@ use crate::probe::snapshot::trial::{
     Directory, DirectoryContent, Host, JAAS_FILE, NodeProcess, PROVIDER_FILES, Peer, Trial, ZOOKEEPER_STORES,
     cluster_id_of,
 };
+use crate::probe::trial::migration_state;
 
 impl Present {
     /// Adds nothing on another host, whose disks, keys and firewall prove nothing. `path` is where `file` was read.
@@ -92,6 +93,10 @@ impl Present {
             } else {
                 BTreeSet::new()
             },
+            migration_state: settings
+                .metadata_directory()
+                .filter(|_| around.node.is_none() && settings.mode().is_controller() && !settings.mode().has_flag())
+                .and_then(|directory| migration_state::read(Path::new(directory))),
             strays: partitions::strays(&log_dirs),
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
             attempts,

@@ -142,6 +142,8 @@ fn other_mode(file: NextFile<'_, '_>, needed: Mode) -> Flaw {
     let mode = file.settings.mode();
     let reason = if mode == Mode::Combined && needed == Mode::KraftBroker {
         ", because a broker only becomes a controller through kraft-check gate add-controller".to_owned()
+    } else if needed == Mode::MigratingController && file.view.proposal.mode.is_none() && finalizes(file) {
+        ", or this start finalizes the migration, which only kraft-check gate finalized allows".to_owned()
     } else {
         format!(" for {needed}, but the file starts {mode}")
     };
@@ -173,6 +175,7 @@ fn working_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
     let is_broker = matches!(former_role(file), Subject::Broker(_));
     let is_only_broker = file.view.live_leader().is_ok() && has_run(file) && !roles(file.view, file.id()).is_controller;
     match file.view.phase() {
+        _ if finalizes(file) => vec![Mode::MigratingController],
         Phase::Unknown => Vec::new(),
         phase if phase.is_without_zookeeper() && is_broker && is_only_broker => vec![Mode::KraftBroker],
         phase if phase.is_without_zookeeper() && is_broker => vec![Mode::KraftBroker, Mode::Combined],
@@ -182,4 +185,8 @@ fn working_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
         Phase::Migrating if is_migrated(file.view).is_proven() => vec![Mode::Migration, Mode::KraftBroker],
         _ => vec![Mode::Zookeeper, Mode::Migration],
     }
+}
+
+fn finalizes(file: NextFile<'_, '_>) -> bool {
+    Change::of_start(file.node, file.view).contains(&Change::Finalizes)
 }
