@@ -10,6 +10,7 @@ use crate::rules::quorum::temporary::METADATA_IS_DURABLE;
 use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
 use crate::rules::security::authorizer::{CONTROLLER_HAS_AUTHORIZER, NO_AUTHORIZER_LOST};
 use crate::rules::settings::controllers::CONTROLLER_HAS_SETTINGS;
+use crate::rules::settings::duties::BROKER_IS_AS_STRICT;
 use crate::rules::settings::strictness::{CONTROLLER_IS_AS_STRICT, CONTROLLERS_COMPARED};
 use crate::rules::topics::ids::{REPLICA_IDS_VISIBLE, REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 use crate::rules::zookeeper::losses::{
@@ -42,6 +43,7 @@ pub(crate) static PROTECTIVE: &[Check] = &[
     NO_ACCESS_RETURNS,
     NO_RETENTION_RETURNS,
     ACCESS_COMPARED_IN_ROLLBACK,
+    BROKER_IS_AS_STRICT,
     METADATA_IS_DURABLE,
 ];
 

@@ -2,6 +2,7 @@
 
 pub mod changes;
 pub mod controllers;
+pub(crate) mod duties;
 pub mod dynamic;
 pub mod kraft_mode;
 pub(crate) mod protections;

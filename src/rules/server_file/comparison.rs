@@ -9,11 +9,13 @@
 //! A dynamic setting replaces its line on both sides. A node that has never run has nothing to lose, and
 //! `controller-is-as-strict` judges new controllers before they take over.
 
+use crate::facts::change::Change;
 use crate::framework::loss::Loss;
 use crate::kafka::server_properties::settings::Settings;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::{Cure, Flaw};
-use crate::rules::settings::protections::{Weakening, weakenings};
+use crate::rules::settings::duties;
+use crate::rules::settings::protections::{Weakening, weakenings, weaker_duties};
 use crate::rules::settings::strictness::settings_of_brokers;
 
 pub(super) struct Comparison<'v, 'a> {
@@ -40,6 +42,16 @@ pub(super) fn judge(file: NextFile<'_, '_>, rule: fn(&Comparison<'_, '_>) -> Vec
     }
     let to_doubt = |flaw: Flaw| flaw.doubt_on_any_host().cure(Cure::CompareWithOwnFile);
     flaws.into_iter().map(to_doubt).collect()
+}
+
+/// Where the file is weaker than the controllers in a duty that the broker takes over from them.
+pub(super) fn lost_duties(file: NextFile<'_, '_>) -> Vec<Flaw> {
+    let returns = Change::of_start(file.node, file.view).contains(&Change::ReturnsToZookeeper);
+    let Some(before) = returns.then(|| duties::of_controllers(file.view)).flatten() else {
+        return Vec::new();
+    };
+    let weaker = weaker_duties(&before, file.settings);
+    weaker.map(|it| flaw(file, &it)).collect()
 }
 
 /// The text follows `Not checked:`.
@@ -75,30 +87,30 @@ impl<'v, 'a> Comparison<'v, 'a> {
         let is_unneeded = |it: &Weakening<'_>| self.has_other_role() && it.after.is_default;
         weakenings(&self.before, &self.after)
             .filter(|it| it.protection.loss == loss && !is_same(it) && !is_unneeded(it))
-            .map(|it| self.flaw(&it))
+            .map(|it| flaw(self.file, &it))
             .collect()
     }
+}
 
-    fn flaw(&self, weakening: &Weakening<'_>) -> Flaw {
-        let Weakening { before, after, .. } = weakening;
-        let flaw = Flaw {
-            clause: weakening.to_string(),
-            ..self.file.flaw(after.name, "")
-        };
-        if !weakening.is_proven() {
-            return flaw.doubt_on_any_host().cure(Cure::WriteValue);
-        }
-        // The former line only counts again without the lines that take precedence.
-        let names = weakening.protection.names();
-        let in_the_way = names.take_while(|name| before.is_default || *name != before.name);
-        let flaw = Flaw {
-            remove: in_the_way.filter(|name| self.file.settings.has(name)).collect(),
-            ..flaw
-        };
-        if before.is_default {
-            flaw
-        } else {
-            flaw.set(before.name, before.value.map(ToOwned::to_owned))
-        }
+fn flaw(file: NextFile<'_, '_>, weakening: &Weakening<'_>) -> Flaw {
+    let Weakening { before, after, .. } = weakening;
+    let flaw = Flaw {
+        clause: weakening.to_string(),
+        ..file.flaw(after.name, "")
+    };
+    if !weakening.is_proven() {
+        return flaw.doubt_on_any_host().cure(Cure::WriteValue);
+    }
+    // The former line only counts again without the lines that take precedence.
+    let names = weakening.protection.names();
+    let in_the_way = names.take_while(|name| before.is_default || *name != before.name);
+    let flaw = Flaw {
+        remove: in_the_way.filter(|name| file.settings.has(name)).collect(),
+        ..flaw
+    };
+    if before.is_default {
+        flaw
+    } else {
+        flaw.set(before.name, before.value.map(ToOwned::to_owned))
     }
 }

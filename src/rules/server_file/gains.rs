@@ -11,7 +11,7 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::probe::snapshot::trial::{Gains, Trait};
 use crate::rules::server_file::NextFile;
-use crate::rules::server_file::comparison::{Comparison, judge};
+use crate::rules::server_file::comparison::{Comparison, judge, lost_duties};
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::server_file::same_effect::has_same_effect;
 
@@ -37,7 +37,8 @@ const ADMISSION: [&str; 6] = [
 ];
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    judge(file, |comparison| {
+    let mut flaws = lost_duties(file);
+    flaws.extend(judge(file, |comparison| {
         let mut flaws = rights(comparison);
         flaws.extend(comparison.weakenings(Loss::Irreversible));
         if !comparison.has_other_role() {
@@ -46,7 +47,8 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
             flaws.extend(rules_of_logins(comparison));
         }
         flaws
-    })
+    }));
+    flaws
 }
 
 /// Without an authorizer, every user already has all rights.

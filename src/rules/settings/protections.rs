@@ -209,13 +209,12 @@ impl Protection {
     }
 
     fn weakening<'a>(&'static self, before: &'a Settings, after: &'a Settings) -> Option<Weakening<'a>> {
-        let applies = (self.applies)(before.mode()) && (self.applies)(after.mode());
         let (before, after) = (self.applied(before)?, self.applied(after)?);
         let is_weaker = match before.value.zip(after.value) {
             Some((old, new)) => self.weaker.holds((old, before.factor), (new, after.factor)),
             None => true,
         };
-        (applies && is_weaker).then_some(Weakening {
+        is_weaker.then_some(Weakening {
             protection: self,
             before,
             after,
@@ -231,7 +230,23 @@ pub(crate) fn protecting_lines(configs: &Configs) -> Settings {
 }
 
 pub(crate) fn weakenings<'a>(before: &'a Settings, after: &'a Settings) -> impl Iterator<Item = Weakening<'a>> {
-    PROTECTIONS.iter().filter_map(|it| it.weakening(before, after))
+    let applies = |it: &&Protection| (it.applies)(before.mode()) && (it.applies)(after.mode());
+    PROTECTIONS
+        .iter()
+        .filter(applies)
+        .filter_map(|it| it.weakening(before, after))
+}
+
+/// Compares the protections that a broker takes over from the controllers when it returns to ZooKeeper.
+pub(crate) fn weaker_duties<'a>(
+    controllers: &'a Settings,
+    broker: &'a Settings,
+) -> impl Iterator<Item = Weakening<'a>> {
+    let changes_hands = |it: &&Protection| (it.applies)(Mode::Migration) && !(it.applies)(Mode::KraftBroker);
+    PROTECTIONS
+        .iter()
+        .filter(changes_hands)
+        .filter_map(|it| it.weakening(controllers, broker))
 }
 
 impl Weaker {

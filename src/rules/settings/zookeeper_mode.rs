@@ -13,6 +13,7 @@ use crate::rules::prelude::*;
 use crate::rules::settings::changes::{
     configurations, own_value, protocol_map, replace_unknown_authorizer, restore_zookeeper_login, with_entry,
 };
+use crate::rules::settings::duties::lines_for_duties;
 use crate::rules::settings::reported::{BOOTSTRAP_SERVERS, VOTERS, broker_configs};
 
 /// The default of `reserved.broker.max.id`. A ZooKeeper broker refuses a higher id while it could generate one.
@@ -45,6 +46,7 @@ pub(crate) fn return_to_migration_mode(view: &ClusterView<'_>, broker: Subject) 
         ));
     }
     restore_zookeeper_login(&mut change, view, broker);
+    change.set.extend(lines_for_duties(view, broker));
     // A probe for stages doesn't read the configuration of KRaft brokers, but all nodes have the same authorizer.
     let authorizer = own_value(view, broker, AUTHORIZER);
     match authorizer.or_else(|| configurations(view).find_map(|configs| configs.reported(AUTHORIZER))) {
