@@ -2,14 +2,16 @@
 
 use crate::facts::control::is_controlled_by;
 use crate::facts::migration_state::MIGRATION_STATE;
-use crate::facts::mode::{all_in_mode, any_in_mode};
+use crate::facts::mode::{all_in_mode, any_in_mode, reports_kraft};
+use crate::facts::releases::running;
 use crate::facts::retired::is_new_broker;
 use crate::facts::start::awaits_only_stopped_brokers;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
-use crate::kafka::server_properties::settings::Mode;
+use crate::kafka::releases::{Minor, minor};
+use crate::kafka::server_properties::settings::{Mode, PROTOCOL_VERSION};
 use crate::probe::snapshot::log::{MIGRATION, PRE_MIGRATION};
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, NodeKind};
@@ -28,6 +30,8 @@ pub enum Change {
     BrokersTakeOver,
     /// A controller starts without the migration flag, and its election ends the migration.
     Finalizes,
+    /// A ZooKeeper broker gets a higher `inter.broker.protocol.version` than any running broker, which ends the downgrade.
+    RaisesProtocol,
 }
 
 impl Change {
@@ -38,6 +42,7 @@ impl Change {
                 (Self::BeginsMigration, is_last_to_register(id, view)),
                 (Self::LeavesZookeeper, leaves_zookeeper(id, view)),
                 (Self::ReturnsToZookeeper, returns_to_zookeeper(id, view)),
+                (Self::RaisesProtocol, protocol_rise(id, view).is_some()),
             ],
             Subject::Controller(id) => vec![
                 (Self::BeginsMigration, completes_quorum(id, view)),
@@ -55,7 +60,7 @@ impl Change {
     pub(crate) fn is_everyday(self, node: Subject) -> bool {
         match self {
             Self::BeginsMigration => matches!(node, Subject::Controller(_)),
-            Self::RewritesZookeeper => true,
+            Self::RewritesZookeeper | Self::RaisesProtocol => true,
             Self::LeavesZookeeper | Self::ReturnsToZookeeper | Self::BrokersTakeOver | Self::Finalizes => false,
         }
     }
@@ -127,6 +132,25 @@ fn finalizes(id: NodeId, view: &ClusterView<'_>) -> bool {
         (Truth::Unknown, None) => any_in_mode(view, BrokerMode::Migration).is_proven(),
         (known, _) => known.is_proven(),
     }
+}
+
+/// The highest protocol in use, and the higher one in the next file of this broker. Without the line, a broker has the
+/// protocol of its release, and a stopped one can have the release of any other.
+pub(crate) fn protocol_rise(id: NodeId, view: &ClusterView<'_>) -> Option<(Minor, Minor)> {
+    let file = &trial(id, view)
+        .filter(|trial| !trial.settings.mode().is_kraft())?
+        .settings;
+    let on_zookeeper = view.brokers().filter(|node| reports_kraft(node).is_ruled_out());
+    let reported = on_zookeeper.filter_map(|node| node.configs.result.as_ref().ok()?.value(PROTOCOL_VERSION));
+    let in_use = reported.filter_map(minor).max()?;
+    let release = |id: &NodeId| running(view, Subject::Broker(*id));
+    let next = match view.proposal.upgrade_to {
+        _ if file.has(PROTOCOL_VERSION) => minor(file.value(PROTOCOL_VERSION)?)?,
+        Some(target) => target.minor(),
+        None if view.broker(id).is_ok() => release(&id),
+        None => view.known_brokers.iter().map(release).max()?,
+    };
+    (next > in_use).then_some((in_use, next))
 }
 
 /// Without the metadata log, the last mode of a stopped broker is unknown. It can then be that of any running broker.

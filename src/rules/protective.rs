@@ -2,6 +2,7 @@
 //! permits such a change gets it from here.
 
 use crate::framework::check::unique;
+use crate::rules::brokers::protocol::{PROTOCOL_FITS, PROTOCOL_KEPT};
 use crate::rules::manual_steps::TOPIC_ZNODES;
 use crate::rules::migration::stored_values::{NO_PADDED_VALUE, ZNODES_CAN_MIGRATE};
 use crate::rules::migration::zookeeper_read::ZOOKEEPER_WAS_READ;
@@ -45,6 +46,8 @@ pub(crate) static PROTECTIVE: &[Check] = &[
     ACCESS_COMPARED_IN_ROLLBACK,
     BROKER_IS_AS_STRICT,
     METADATA_IS_DURABLE,
+    PROTOCOL_FITS,
+    PROTOCOL_KEPT,
 ];
 
 /// The engine only evaluates this check if a protective check lacks its data, which a live probe always reads.

@@ -1,8 +1,10 @@
 //! Brokers and controllers understand the `inter.broker.protocol.version` of each ZooKeeper broker.
 
+use crate::facts::change::protocol_rise;
 use crate::facts::cluster::is_one_cluster;
 use crate::facts::mode::{BROKER_MODE, any_broker, is_on_zookeeper};
 use crate::facts::releases::{has_confluent_level, metadata_version};
+use crate::kafka::releases::changed_settings::is_set;
 use crate::kafka::releases::metadata_version::{level, level_name, name};
 use crate::kafka::releases::{self, Minor};
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
@@ -12,6 +14,7 @@ use crate::rules::conditions::MIGRATED_AND_ON_ZOOKEEPER;
 use crate::rules::manual_steps::BROKER_CONFIGURATION;
 use crate::rules::migration::remedies::UPGRADE_BROKERS;
 use crate::rules::prelude::*;
+use crate::rules::server_file::NextFile;
 use crate::rules::settings::reported::configs;
 
 /// `lasting.rs` lists this check, so its failure is also a problem for `status`.
@@ -35,15 +38,56 @@ pub(crate) const PROTOCOL_FITS: Check = check(Definition {
     .config(|view, _| common_protocol(view).map_or_default(set_protocol))
     .stops(Pace::InTurn),
 })
-.start_excuses(Excuse::Doubt);
+.start_excuses(Excuse::Doubt)
+.protects(&[Change::RaisesProtocol]);
+
+pub(crate) const PROTOCOL_KEPT: Check = check(Definition {
+    id: "protocol-kept",
+    scope: KnownBrokers,
+    span: Span::Only(Moment::Start),
+    assertion: RISES_WITHOUT_LINE.is(false),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "keep their protocol",
+    passed: "the protocol of {node} doesn't rise by accident",
+    failed: "the file of {node} lacks inter.broker.protocol.version, so its protocol would rise{examples}",
+    unknown: "can't tell whether the protocol of {node} rises",
+    because: "Without this line, a broker uses the protocol of its release. The former release can't read what it then writes.",
+    source: "KafkaConfig.scala: interBrokerProtocolVersion; the upgrade notes of Kafka",
+    manual_steps: &[BROKER_CONFIGURATION],
+    remedy: Remedy::new(
+        "keep-protocol",
+        "Put the line back into the file of {nodes}, as in {config}. To raise the protocol on purpose, write the new \
+         version there instead.",
+    )
+    .config(|view, broker| {
+        let rise = broker.id().and_then(|id| protocol_rise(id, view));
+        rise.map_or_default(|((major, minor), _)| set_protocol(format!("{major}.{minor}")))
+    }),
+})
+.acceptable(Risk::of_failure(
+    Loss::Irreversible,
+    "After this start, you can't roll back to the former release.",
+))
+.protects(&[Change::RaisesProtocol]);
+
+/// If no broker has the line, a new release raises the protocol, and `file-fits-step` requires the line for that.
+const RISES_WITHOUT_LINE: Signal<bool> = signal("higher protocol without its line", |view, broker| {
+    let lacks_line = NextFile::of(view, broker).is_some_and(|file| !file.settings.has(PROTOCOL_VERSION));
+    let mut of_brokers = view.brokers().flat_map(|node| &node.configs.result);
+    let is_gone = lacks_line && of_brokers.any(|configs| is_set(configs, PROTOCOL_VERSION));
+    let rise = protocol_rise(broker_id(broker)?, view).filter(|_| is_gone);
+    let example = rise.map(|(old, new)| format!("from {}.{} to {}.{}", old.0, old.1, new.0, new.1));
+    Ok(Measurement::new(rise.is_some(), None).with_examples(example))
+});
 
 /// A broker closes the connection if it doesn't understand the requests. So replicas on brokers with an older release
 /// leave the set of in-sync replicas, and never return.
 pub const PROTOCOL_UNDERSTOOD: Signal<bool> = signal("protocol that all brokers understand", |view, subject| {
-    if !uses_zookeeper(view, subject).is_proven() {
-        return measured(true, None);
-    }
-    let own = protocol(view, subject)?;
+    let own = match subject.id().and_then(|id| protocol_rise(id, view)) {
+        Some((_, next)) => next,
+        None if uses_zookeeper(view, subject).is_proven() => protocol(view, subject)?,
+        None => return measured(true, None),
+    };
     if oldest_release(view).is_some_and(|oldest| own <= oldest) {
         return Ok(Measurement::new(true, None));
     }

@@ -54,7 +54,7 @@ pub(crate) const ZOOKEEPER_HAS_TOPIC_IDS: Check = check(Definition {
     Loss::Data,
     "Such a topic stops working after the next election.",
 ))
-.protects(&[Change::BeginsMigration])
+.protects(&[Change::BeginsMigration, Change::RaisesProtocol])
 .reads(Data::TopicIds);
 
 pub(crate) const IDS_MISSING_IN_ZOOKEEPER: Signal<u64> =
@@ -229,7 +229,7 @@ pub(crate) const REPLICAS_HAVE_TOPIC_ID: Check = check(Definition {
     Loss::Data,
     "Clients lose access to the records of such a replica, and the migration can delete them.",
 ))
-.protects(&[Change::BeginsMigration, Change::LeavesZookeeper])
+.protects(&[Change::BeginsMigration, Change::LeavesZookeeper, Change::RaisesProtocol])
 .reads(Data::TopicIds);
 
 /// Counts the replicas of one broker, or those of all brokers if the subject is the cluster.
