@@ -339,6 +339,37 @@ impl<'a> GateQuery<'a> {
         own.find_map(|action| action.config).unwrap_or_default()
     }
 
+    /// Whether the question is about a stopped broker that has already taken the step. Its start doesn't take it again.
+    fn repeats_step(&self) -> bool {
+        let proposal = &self.view().proposal;
+        let last = proposal
+            .start_of
+            .and_then(Subject::id)
+            .and_then(|id| self.view().mode(id).last());
+        matches!(
+            (last, proposal.mode),
+            (Some(BrokerMode::Migration), Some(Mode::Migration)) | (Some(BrokerMode::Kraft), Some(Mode::KraftBroker))
+        )
+    }
+
+    /// What the step requires in this question.
+    pub(crate) fn requirements(&self) -> Vec<&'static Check> {
+        let mut checks = self.step.requirements();
+        if self.repeats_step() {
+            checks.retain(|check| !self.step.is_protected_by(check));
+        }
+        checks
+    }
+
+    /// The checks whose data the step needs in this question.
+    pub(crate) fn needing_data(&self) -> Vec<&'static Check> {
+        if self.repeats_step() {
+            Vec::new()
+        } else {
+            self.step.needing_data()
+        }
+    }
+
     /// What the starts in the question change, besides what the step itself makes.
     pub(crate) fn further_changes(&self) -> Vec<(Change, Subject)> {
         let view = self.view();
@@ -354,7 +385,7 @@ impl<'a> GateQuery<'a> {
         };
         let changes = nodes.into_iter().flat_map(of_node);
         changes
-            .filter(|(change, _)| !self.step.makes.contains(change))
+            .filter(|(change, _)| self.repeats_step() || !self.step.makes.contains(change))
             .collect()
     }
 
@@ -364,7 +395,7 @@ impl<'a> GateQuery<'a> {
             .further_changes()
             .into_iter()
             .flat_map(|(change, _)| protecting(change));
-        missing_content(further.chain(self.step.needing_data()), self.view())
+        missing_content(further.chain(self.needing_data()), self.view())
     }
 
     pub(crate) fn view(&self) -> &ClusterView<'a> {

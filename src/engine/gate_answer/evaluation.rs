@@ -60,7 +60,7 @@ impl GateEvaluation {
         let mut evaluation = match query.node() {
             _ if query.gate.parameter == Parameter::Nodes => evaluate_stop(query),
             Some(node) if query.gate.parameter.is_member() => evaluate_member(query, node),
-            _ => evaluate_cluster(query, &query.step.requirements(), find_done(query)),
+            _ => evaluate_cluster(query, &query.requirements(), find_done(query)),
         };
         if query.step.way_out.is_some() {
             evaluation
@@ -85,7 +85,7 @@ impl GateEvaluation {
             let checks = of_mode.flat_map(|(change, _)| protecting(*change));
             evaluation
                 .results
-                .extend(require_data(checks.chain(query.step.needing_data()), view));
+                .extend(require_data(checks.chain(query.needing_data()), view));
         }
         worst_first(&mut evaluation.results);
         evaluation
