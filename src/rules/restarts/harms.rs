@@ -21,6 +21,7 @@ use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY
 use crate::facts::outages::lone_rejection_of_broker;
 use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
+use crate::facts::start::has_ended;
 use crate::facts::statements::is_given_up;
 use crate::facts::values::ClusterMatch;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
@@ -51,7 +52,9 @@ pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject
     };
     // A combined node stops in both roles. No harm of a broker applies if clients can't use that broker anyway.
     let mut harms: Vec<&Harm> = Vec::new();
-    if is_broker && !is_useless(view, id).is_proven() {
+    // While no broker responds, nothing drops a broker from the lists, so only its host shows that it has ended.
+    let is_first_to_start = has_ended(view, Subject::Broker(id)) && !view.any_responds(NodeKind::Broker);
+    if is_broker && !is_useless(view, id).is_proven() && !is_first_to_start {
         harms.extend(BROKER_HARMS.iter());
     }
     if is_controller {
