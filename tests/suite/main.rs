@@ -76,11 +76,12 @@ mod verdicts {
     pub(crate) mod rounds;
     /// No gate is open before harm that can't be undone.
     pub(crate) mod harm {
+        mod changes;
         mod controllers;
         mod every_setting;
         mod former_values;
         mod next_file;
-        pub(crate) mod scale;
+        mod scale;
         mod zookeeper;
     }
     pub(crate) mod health {

@@ -101,6 +101,11 @@ pub fn on_host_with(mut snapshot: Snapshot, id: NodeId, file: &str, now: &Cluste
                 content: meta_properties(id, &now.cluster_id),
                 usage: DiskUsage::default(),
             }],
+            migration_state: now
+                .quorum
+                .state()
+                .map(|state| state as i8)
+                .filter(|_| !BROKERS.contains(&id)),
             degraded_partitions: partitions(now).into_iter().map(|(name, _)| name).collect(),
             ..Host::default()
         }),
