@@ -5,6 +5,7 @@
 use crate::engine::check_result::CheckResult;
 use crate::engine::outages::outages_explain;
 use crate::facts::outages::{Outage, outages};
+use crate::facts::start::has_no_process;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::excuse::Excuse;
@@ -70,6 +71,18 @@ impl<'v, 'a> Absence<'v, 'a> {
             || self.outages.iter().filter_map(|outage| outage.node).any(needs)
             || outages_explain(&self.outages, result.check, self.view)
             || self.leaves_addresses_unnamed(result)
+            || self.leaves_no_broker()
+    }
+
+    /// Whatever the brokers report is unknown until the first one has started.
+    fn leaves_no_broker(&self) -> bool {
+        matches!(self.starting, Subject::Broker(_))
+            && has_no_process(self.view, self.starting)
+            && self
+                .view
+                .known_brokers
+                .iter()
+                .all(|id| self.outages.iter().any(|it| it.node == Some(Subject::Broker(*id))))
     }
 
     fn leaves_addresses_unnamed(&self, result: &CheckResult) -> bool {

@@ -5,7 +5,7 @@ use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{all_in_mode, any_in_mode, reports_kraft};
 use crate::facts::releases::running;
 use crate::facts::retired::is_new_broker;
-use crate::facts::start::awaits_only_stopped_brokers;
+use crate::facts::start::{awaits_only_stopped_brokers, state_on_disk};
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
@@ -123,11 +123,10 @@ fn finalizes(id: NodeId, view: &ClusterView<'_>) -> bool {
     if !next_mode(id, view).is_some_and(|mode| mode.is_controller() && !mode.has_flag()) {
         return false;
     }
-    let on_disk = trial(id, view).and_then(|trial| trial.host.as_ref()?.migration_state);
     let is_unfinished = MIGRATION_STATE
         .at_most(ZkMigrationState::Migration)
         .truth(view, Subject::Quorum);
-    match (is_unfinished, on_disk) {
+    match (is_unfinished, state_on_disk(view, Subject::Controller(id))) {
         (Truth::Unknown, Some(state)) => [PRE_MIGRATION, MIGRATION].contains(&state),
         (Truth::Unknown, None) => any_in_mode(view, BrokerMode::Migration).is_proven(),
         (known, _) => known.is_proven(),

@@ -8,6 +8,7 @@ use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::{ClusterView, Once};
 use crate::kafka::server_properties::settings::Settings;
+use crate::probe::contact::Contact;
 use crate::probe::snapshot::NodeId;
 use crate::probe::snapshot::trial::Trial;
 
@@ -48,10 +49,24 @@ fn has_disk_of_zookeeper_broker(view: &ClusterView<'_>, id: NodeId) -> bool {
         .any(|meta| meta.node_id == Some(id))
 }
 
-/// Whether the host of the node shows that no process uses its log directories.
+/// Whether the host of the node shows that no process uses its log directories. If every address refuses connections,
+/// no node confirms that, and the directories must be known to be those of this node.
 pub(crate) fn has_no_process(view: &ClusterView<'_>, node: Subject) -> bool {
-    let is_unused = |trial: &Trial| trial.host.is_some() && trial.process().is_none();
-    trial_of(view, node).is_some_and(is_unused) && view.observed_life(node).seems_stopped()
+    let Some(host) = trial_of(view, node).and_then(|trial| trial.host.as_ref()) else {
+        return false;
+    };
+    let has_own_disk = || {
+        host.directories
+            .iter()
+            .any(|it| it.meta().is_some_and(|meta| meta.node_id == node.id()))
+    };
+    let is_cluster_down = || view.probe.nodes.iter().all(|node| Contact::of(node).is_vacant());
+    host.process.is_none() && (view.observed_life(node).seems_stopped() || is_cluster_down() && has_own_disk())
+}
+
+/// Kafka's number for the state of the migration in the metadata log of a stopped node. `None` unless its host has read it.
+pub(crate) fn state_on_disk(view: &ClusterView<'_>, node: Subject) -> Option<i8> {
+    trial_of(view, node)?.host.as_ref()?.migration_state
 }
 
 /// Like [`has_no_process`], but the word of a person counts too.

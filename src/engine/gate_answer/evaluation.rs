@@ -393,7 +393,7 @@ fn evaluate_stop(query: &GateQuery<'_>) -> GateEvaluation {
     let mut results = Vec::new();
     for node in query.nodes.iter().copied() {
         let node_results = node_checks.iter().map(|check| evaluate_subject(check, view, node));
-        if known.contains(&node) || names(node, view).len() > 1 {
+        if known.contains(&node) || names(node, view).len() > 1 || has_no_process(view, node) {
             results.extend(node_results);
             results.extend(obstacles(node, (step.takes)(view, node), &query.evaluator));
         } else {

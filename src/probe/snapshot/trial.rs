@@ -148,7 +148,7 @@ pub struct Host {
     /// For a broker without a process: the partitions that had records at its stop, and have none now. Since format 14.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub lost_partitions: BTreeSet<String>,
-    /// For a stopped controller whose file lacks the migration flag: the last state in its metadata log. Since format 15.
+    /// The last state of the migration in the metadata log of a stopped node, if it can matter. Since format 15.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub migration_state: Option<i8>,
     /// The `*-stray` directories with records.

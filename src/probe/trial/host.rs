@@ -12,6 +12,7 @@ use super::{
 };
 use crate::kafka::connection::Limits;
 use crate::kafka::server_properties::ServerProperties;
+use crate::kafka::server_properties::settings::Mode;
 use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
 use crate::probe::Plan;
 use crate::probe::snapshot::Endpoint;
@@ -95,7 +96,7 @@ impl Present {
             },
             migration_state: settings
                 .metadata_directory()
-                .filter(|_| around.node.is_none() && settings.mode().is_controller() && !settings.mode().has_flag())
+                .filter(|_| needs_migration_state(settings.mode(), around))
                 .and_then(|directory| migration_state::read(Path::new(directory))),
             strays: partitions::strays(&log_dirs),
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
@@ -206,6 +207,16 @@ impl Present {
         files.insert(JAAS_FILE.to_owned(), jaas_files);
         files
     }
+}
+
+/// Whether only the disk can show that the file of a stopped node is on the wrong side of the finalization.
+fn needs_migration_state(mode: Mode, around: &Surroundings<'_>) -> bool {
+    let is_in_doubt = match mode {
+        Mode::Controller | Mode::Combined => true,
+        Mode::Zookeeper | Mode::Migration => around.controllers.is_empty(),
+        Mode::MigratingController | Mode::KraftBroker => false,
+    };
+    is_in_doubt && around.node.is_none()
 }
 
 /// `holder` is the process that locks one of the node's own directories, if `/proc` shows it.

@@ -1,4 +1,4 @@
-//! Reads the state of the migration from the metadata log on the disk of a controller.
+//! Reads the state of the migration from the metadata log on the disk of a node.
 //!
 //! The newest snapshot begins with the features and the state (`FeaturesImage.java`). A later state is in the segments.
 //! The state only moves forward, so the segments are only read while the migration is unfinished.

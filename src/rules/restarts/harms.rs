@@ -21,12 +21,13 @@ use crate::facts::mode::{BROKER_MODE, LAST_KNOWN_BROKER_MODE, ZK_MIGRATION_READY
 use crate::facts::outages::lone_rejection_of_broker;
 use crate::facts::roles::roles;
 use crate::facts::standing::{is_fenced, is_shutting_down, is_useless, unsettled_brokers};
-use crate::facts::start::has_ended;
+use crate::facts::start::{has_ended, has_no_process, state_on_disk};
 use crate::facts::statements::is_given_up;
 use crate::facts::values::ClusterMatch;
 use crate::facts::zookeeper::ZOOKEEPER_REFUSES;
 use crate::facts::{generation, is_hidden};
 use crate::probe::snapshot::Generation;
+use crate::probe::snapshot::log::{NONE, POST_MIGRATION};
 use crate::rules::brokers::old_metadata::has_old_metadata;
 use crate::rules::content::unstorable;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
@@ -38,6 +39,7 @@ use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::restarts::majority::{has_no_majority_to_lose, is_entry_of, majority_is_lost};
 use crate::rules::restarts::needed_replicas::replicas_are_needed;
 use crate::rules::restarts::{do_both_hang, harmful};
+use crate::rules::server_file::NextFile;
 use crate::rules::settings::reported::{VOTERS, configs};
 use crate::rules::topics::reported::reported_topics;
 
@@ -52,16 +54,33 @@ pub const MAY_STOP: Signal<bool> = signal("no harm by a restart", |view, subject
     };
     // A combined node stops in both roles. No harm of a broker applies if clients can't use that broker anyway.
     let mut harms: Vec<&Harm> = Vec::new();
-    // While no broker responds, nothing drops a broker from the lists, so only its host shows that it has ended.
-    let is_first_to_start = has_ended(view, Subject::Broker(id)) && !view.any_responds(NodeKind::Broker);
-    if is_broker && !is_useless(view, id).is_proven() && !is_first_to_start {
+    let is_past_migration = is_controller && has_stopped_past_migration(view, id);
+    if is_broker && !is_useless(view, id).is_proven() && !is_first_broker(view, id, is_past_migration) {
         harms.extend(BROKER_HARMS.iter());
     }
-    if is_controller {
+    if is_controller && !is_past_migration {
         harms.extend(CONTROLLER_HARMS.iter());
     }
     not(any(harms.into_iter().map(|harm| harm(view, id))))
 });
+
+/// Whether this broker has no process, and no other one responds. Its start takes nothing from clients, but a KRaft broker
+/// needs a controller, whose metadata decides about its replicas.
+fn is_first_broker(view: &ClusterView<'_>, id: NodeId, is_own_controller: bool) -> bool {
+    let broker = Subject::Broker(id);
+    let uses_zookeeper = NextFile::of(view, broker).is_some_and(|file| !file.settings.mode().is_kraft());
+    let has_metadata = uses_zookeeper || is_own_controller || view.any_responds(NodeKind::Controller);
+    has_ended(view, broker) && !view.any_responds(NodeKind::Broker) && has_metadata
+}
+
+/// Whether this controller has no process, and its disk shows that no migration is under way. Its start can then neither
+/// finalize one nor undo a rollback.
+fn has_stopped_past_migration(view: &ClusterView<'_>, id: NodeId) -> bool {
+    let controller = Subject::Controller(id);
+    view.live_leader().is_err()
+        && has_no_process(view, controller)
+        && matches!(state_on_disk(view, controller), Some(NONE | POST_MIGRATION))
+}
 
 /// True with the reason as an example, if the restart of this node would do harm.
 type Harm = fn(&ClusterView<'_>, NodeId) -> SignalResult<bool>;

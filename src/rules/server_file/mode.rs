@@ -3,10 +3,12 @@
 use crate::facts::migration_state::is_migrated;
 use crate::facts::mode::running_mode;
 use crate::facts::roles::roles;
+use crate::facts::start::state_on_disk;
 use crate::kafka::server_properties::edit::{Difference, Edit};
 use crate::kafka::server_properties::settings::{
     BROKER_ID, DEFAULT_LISTENERS, LISTENERS, MIGRATION_FLAG, NODE_ID, ROLES,
 };
+use crate::probe::snapshot::log::POST_MIGRATION;
 use crate::probe::snapshot::trial::Trait;
 use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::{Cure, Flaw};
@@ -176,6 +178,9 @@ fn working_modes(file: NextFile<'_, '_>) -> Vec<Mode> {
     let is_only_broker = file.view.live_leader().is_ok() && has_run(file) && !roles(file.view, file.id()).is_controller;
     match file.view.phase() {
         _ if finalizes(file) => vec![Mode::MigratingController],
+        Phase::Unknown if is_broker && state_on_disk(file.view, file.node) == Some(POST_MIGRATION) => {
+            vec![Mode::KraftBroker]
+        }
         Phase::Unknown => Vec::new(),
         phase if phase.is_without_zookeeper() && is_broker && is_only_broker => vec![Mode::KraftBroker],
         phase if phase.is_without_zookeeper() && is_broker => vec![Mode::KraftBroker, Mode::Combined],
