@@ -14,7 +14,9 @@ use crate::questions::migration::direction::mention_rollback;
 use crate::questions::migration::next_step::{provision, steps_towards};
 use crate::questions::migration::stages::brokers_in_migration::{self, ENTER_MIGRATION};
 use crate::questions::migration::stages::brokers_migrated::{self, RUN_KRAFT};
-use crate::questions::migration::stages::finalized::{self, FINALIZE};
+use crate::questions::migration::stages::finalized::{
+    self, FINALIZE, FINALIZE_BY_START, START_TO_FINALIZE, is_finalized_by_start,
+};
 use crate::questions::migration::stages::quorum_provisioned::{self, PROVISION_QUORUM};
 use crate::report::action::Action;
 use crate::rules::documentation;
@@ -83,7 +85,20 @@ pub static FINALIZED: Gate = Gate {
     shows: Some(Data::BothSides),
     addendum: comparison_with_zookeeper,
     documentation: documentation::MIGRATION,
-    ..Gate::new("gate:finalized", Steps::One(&FINALIZE), restarts)
+    ..Gate::new(
+        "gate:finalized",
+        Steps::Variants {
+            all: &[&FINALIZE, &FINALIZE_BY_START],
+            choose: |view, node| match node {
+                Some(node) if is_finalized_by_start(view, node) => &FINALIZE_BY_START,
+                _ => &FINALIZE,
+            },
+        },
+        |query| match query.step.turn {
+            Some(_) => restarts(query),
+            None => vec![Action::new(&START_TO_FINALIZE, &query.nodes, query.view())],
+        },
+    )
 };
 
 fn restarts(query: &GateQuery<'_>) -> Vec<Action> {

@@ -2,7 +2,10 @@
 
 use crate::facts::migration_state::{MIGRATION_STATE, has_finalization_begun};
 use crate::facts::mode::ZK_MIGRATION_READY;
+use crate::facts::start::{has_no_process, state_on_disk};
 use crate::framework::remedy::Soak;
+use crate::framework::step::WayOut;
+use crate::probe::snapshot::log::{MIGRATION, POST_MIGRATION};
 use crate::questions::migration::checks::{BROKER_FLAG_OFF, BROKER_RUNS_KRAFT, NO_BROKER_LEFT_OUT};
 use crate::questions::migration::signals::{TURN_TO_FINALIZE, WITHOUT_MIGRATION_FLAG, queue_to_finalize};
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
@@ -168,6 +171,49 @@ pub static FINALIZE: Step = Step {
     mode: |_| Some(Mode::Controller),
     ..Step::new("finalize the migration, which can't be undone")
 };
+
+/// Without a leader, the controllers report nothing. The disk of this controller shows that the metadata has been
+/// migrated, and the brokers show the rest.
+pub(crate) static FINALIZE_BY_START: Step = Step {
+    makes: &[Change::Finalizes],
+    checks: &[
+        BROKER_RUNS_KRAFT,
+        NO_UNEXPECTED_BROKER,
+        BROKER_LISTS_OTHERS,
+        BROKERS_KNOWN,
+        NO_BROKER_FORGOTTEN.optional(),
+        BROKER_IN_EXPECTED_CLUSTER,
+        BROKER_FLAG_OFF,
+    ],
+    omits: &[Omission {
+        groups: &[
+            Health::Reassignments,
+            Health::Metadata,
+            Health::Controllers,
+            Health::Quorum,
+            Health::Zookeeper,
+            Health::DualWrite,
+            Health::Authorizer,
+        ],
+        because: "the controllers have no leader before this start",
+    }],
+    way_out: Some(WayOut { cures: &[] }),
+    mode: FINALIZE.mode,
+    ..Step::new("start {node} and finalize the migration, which can't be undone")
+};
+
+pub(crate) fn is_finalized_by_start(view: &ClusterView<'_>, node: Subject) -> bool {
+    view.leadership().seems_lost()
+        && has_no_process(view, node)
+        && matches!(state_on_disk(view, node), Some(MIGRATION | POST_MIGRATION))
+}
+
+pub(crate) const START_TO_FINALIZE: Remedy = Remedy::new(
+    "finalize",
+    "Start {nodes} with {config}. Its election finalizes the migration, and that can't be undone.",
+)
+.config(leave_zookeeper)
+.irreversible();
 
 /// The gate stays open, because a static quorum can't get a third voter before the migration is finalized.
 const TWO_VOTERS: Notice = Notice {
