@@ -258,7 +258,7 @@ pub(super) const STOPPED_ON_PURPOSE: Check = check(Definition {
 })
 .never("Don't delete /controller or /migration after a failure of the controllers.")
 .when(&CONTROLLERS_WERE_IN_CHARGE)
-.acceptable(Risk::of_failure(Loss::Reversible, LATER_CHANGES_LOST));
+.acceptable(Risk::of_failure(Loss::Data, LATER_CHANGES_LOST));
 
 fn confirm_stop() -> Caution {
     let template = "If you stopped them after this gate said so, run {question}, which prints the commands.";

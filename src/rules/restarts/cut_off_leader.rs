@@ -36,7 +36,7 @@ pub(crate) const FOLLOWERS_CONNECT: Check = check(Definition {
 })
 .start_excuses(Excuse::Doubt)
 .acceptable(Risk::of_failure(
-    Loss::Reversible,
+    Loss::Data,
     "Partitions without another in-sync replica are offline until the broker is back. With \
      unclean.leader.election.enable, they can lose records.",
 ));

@@ -30,7 +30,7 @@ pub(crate) const STUCK_LEADER_HANDS_OVER: Check = check(Definition {
 .start_excuses(Excuse::Doubt)
 .when(&IS_STUCK)
 .acceptable(Risk::of_failure(
-    Loss::Reversible,
+    Loss::Data,
     "These topics are offline or refuse writes until each stuck leader has restarted, so pass this acceptance \
      for each of them. With unclean.leader.election.enable, a partition without another in-sync replica can lose \
      records.",
