@@ -53,6 +53,11 @@ impl CheckResult {
         self.finding.status == FindingStatus::NotYet
     }
 
+    /// Whether the check only fails because an earlier step hasn't been taken.
+    pub(crate) fn is_step_due(&self) -> bool {
+        self.has_failed() && self.check.failure == Failure::StepDue
+    }
+
     /// Whether the check has failed, or is unknown.
     pub(crate) fn closes_gate(&self) -> bool {
         self.finding.status < FindingStatus::Skipped

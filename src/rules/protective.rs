@@ -75,7 +75,7 @@ pub(super) static SNAPSHOT_HAS_DATA: Check = check(Definition {
 .acceptable(Risk::in_remedy(Loss::Data, Covers::Doubt));
 
 const DATA_READ: Signal<bool> = signal("data for this step", |_, _| {
-    let reason = "this snapshot lacks the topics, settings and ACLs that the step compares";
+    let reason = "this snapshot lacks data that the step compares";
     unknown(ErrorKind::NotAsked, reason, None)
 });
 

@@ -5,7 +5,6 @@ use crate::engine::problems::add_new;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::framework::caution::{Caution, Phrase};
-use crate::framework::check::Failure;
 use crate::framework::loss::Loss;
 use crate::framework::question::Question;
 use crate::probe::snapshot::Waiver;
@@ -25,8 +24,7 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
     for result in results.iter().filter(|it| it.closes_gate()) {
         let Some(Offer { waivers, stake, loss }) = single_flaws(result, view).or_else(|| whole_result(result)) else {
             // No acceptance replaces an earlier step, or lifts a blocker without a risk, such as a finalized migration.
-            let is_step_due = result.has_failed() && result.check.failure == Failure::StepDue;
-            if is_step_due || result.finding.status == FindingStatus::Blocked {
+            if result.is_step_due() || result.finding.status == FindingStatus::Blocked {
                 return None;
             }
             continue;

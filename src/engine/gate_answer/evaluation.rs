@@ -77,7 +77,13 @@ impl GateEvaluation {
         if evaluation.done.is_none() && query.gate.takes_file() {
             evaluation.add_start_failures(query);
         }
-        let changes = if is_due { query.further_changes() } else { Vec::new() };
+        // An earlier step can end the harm, so it is no reason to stop waiting for that step.
+        let awaits_step = evaluation.results.iter().any(CheckResult::is_step_due);
+        let changes = if is_due && !awaits_step {
+            query.further_changes()
+        } else {
+            Vec::new()
+        };
         evaluation.add_harms(&changes, query);
         evaluation.try_file(query);
         if is_due && evaluation.verdict() == Verdict::Complete {
