@@ -203,10 +203,8 @@ pub fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
         return Ok(Waiver::Flaw { check: check.id, code });
     }
     let Some(waiver) = whole else {
-        let ids: Vec<&str> = every_waiver().map(Waiver::id).collect();
         return Err(InvalidValue(format!(
-            "'{text}' can't be waived. Only these can: {}",
-            ids.join(", ")
+            "'{text}' can't be waived. Use the id that a closed answer prints after --accept"
         )));
     };
     let node_id = node.and_then(|node| node.parse::<NodeId>().ok()).filter(|id| *id >= 0);

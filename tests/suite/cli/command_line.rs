@@ -81,7 +81,7 @@ const BAD: &[(&str, i32, &[&str])] = &[
     (
         "gate restart 2 --accept no-offline-partition -b h:1",
         64,
-        &["'no-offline-partition' can't be waived", "old-clients"],
+        &["'no-offline-partition' can't be waived", "prints after --accept"],
     ),
     (
         "gate upgrade 4 -b h:1",
