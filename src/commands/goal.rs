@@ -27,6 +27,7 @@ use crate::framework::step::Stage;
 use crate::kafka::server_properties::ServerProperties;
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::{Depth, Error, Expected, Incarnation, NodeId, NodeKind, Snapshot};
+use crate::probe::zookeeper::ConnectString;
 use crate::probe::{ContentPlan, Plan};
 use crate::questions::health::cluster::{health, health_with};
 use crate::questions::health::node::node_health;
@@ -428,6 +429,10 @@ impl Goal {
             Some(file) => file.with_lines(snapshot, find),
             None => find(snapshot),
         }
+    }
+
+    pub(super) fn zookeeper_of_file(&self) -> Option<ConnectString> {
+        self.file.as_ref()?.zookeeper()
     }
 
     /// Returns the broker that the step removes. A controller that leaves can also be a broker.

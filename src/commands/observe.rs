@@ -40,7 +40,7 @@ use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
 use crate::probe::silences::Silences;
 use crate::probe::snapshot::content::Contents;
-use crate::probe::snapshot::{Depth, Expected, Probe, Snapshot, recording};
+use crate::probe::snapshot::{Depth, Expected, Node, Probe, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan, probe};
 use crate::questions::health::node::is_other_node;
 use crate::questions::migration::prerequisites::RELEASE_KEEPS_ALL;
@@ -264,7 +264,16 @@ pub(super) async fn snapshot_for(
         Purpose::Answer => goal.missing_content(first),
         Purpose::Preview => ContentPlan::Never,
     };
-    let first = probe_first(network, &mut plan, expected, deadline, &missing_content).await;
+    let mut first = probe_first(network, &mut plan, expected, deadline, &missing_content).await;
+    // If no node responds, only the file names the ZooKeeper that can still have the session of its killed broker.
+    let has_response = first.probes.iter().flat_map(|probe| &probe.nodes).any(Node::responds);
+    if let Some(address) = goal
+        .zookeeper_of_file()
+        .filter(|_| !has_response && plan.zookeeper.is_none())
+    {
+        plan.zookeeper = Some(address);
+        first = probe_first(network, &mut plan, first.expected, deadline, &missing_content).await;
+    }
     let is_answer = purpose == Purpose::Answer || !is_content_due(goal, &goal.judge(&first)?);
     // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.
     let always_twice = goal.is_gate() && is_answer;

@@ -20,10 +20,12 @@ use crate::facts::view::ClusterView;
 use crate::kafka::files::{watched, watched_between_waits};
 use crate::kafka::server_log::masking::Secrets;
 use crate::kafka::server_properties::ServerProperties;
+use crate::kafka::server_properties::settings::{Settings, ZOOKEEPER};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
 use crate::probe::trial::{Present, ServiceHints, Surroundings, node_id, restart};
+use crate::probe::zookeeper::ConnectString;
 use crate::probe::{ContentPlan, Plan};
 use crate::report::{Report, exit};
 use crate::rules::topics::reported::{leads_alone, reported_topics};
@@ -211,13 +213,24 @@ impl ServerFile {
         }
     }
 
-    /// Lets `find` see the lines of the file in a snapshot, before they have been tried.
-    pub(super) fn with_lines<T>(&self, snapshot: &mut Snapshot, find: impl FnOnce(&Snapshot) -> T) -> T {
+    /// The lines of the file, before they have been tried on the host.
+    fn lines(&self) -> Settings {
         let overrides = self.overrides.as_deref().unwrap_or_default();
         let file = self.content.clone().started_with(overrides, BTreeMap::new());
+        file.settings(|_| false)
+    }
+
+    /// `None` unless the file is that of a broker that uses ZooKeeper.
+    pub(super) fn zookeeper(&self) -> Option<ConnectString> {
+        let lines = self.lines();
+        ConnectString::parse(lines.value(ZOOKEEPER).filter(|_| !lines.mode().is_kraft())?)
+    }
+
+    /// Lets `find` see the lines of the file in a snapshot.
+    pub(super) fn with_lines<T>(&self, snapshot: &mut Snapshot, find: impl FnOnce(&Snapshot) -> T) -> T {
         let trial = Trial {
             id: self.id,
-            settings: file.settings(|_| false),
+            settings: self.lines(),
             ..Trial::default()
         };
         store(snapshot, Some(trial));
