@@ -13,6 +13,7 @@ mod slices;
 mod migration {
     mod all_stages;
     mod by_advice;
+    mod changes;
     pub(crate) mod gates;
     mod guards;
     mod harm;

@@ -18,19 +18,19 @@ use crate::harness::two_brokers::TwoBrokers;
 use crate::migration::topic_ids::drop_id;
 use crate::rollback::takeovers::{create_filled_topic, has_records};
 
-const BROKERS: [i32; 2] = [1, 2];
-const RECORDS: usize = 20;
-const TO_KRAFT: &str = "brokers-migrated";
+pub(super) const BROKERS: [i32; 2] = [1, 2];
+pub(super) const RECORDS: usize = 20;
+pub(super) const TO_KRAFT: &str = "brokers-migrated";
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
-fn fill(bench: &Bench) {
+pub(super) fn fill(bench: &Bench) {
     for _ in 0..RECORDS {
         assert!(bench.lab.write(TOPIC));
     }
 }
 
 /// The number of records that Kafka's consumer gets with these client properties at the listener `INTERNAL`.
-fn consumed(bench: &Bench, properties: &str) -> usize {
+pub(super) fn consumed(bench: &Bench, properties: &str) -> usize {
     let lab = &bench.lab;
     let [file, output] = ["consumer.properties", "consumer.log"].map(|name| lab.folder().join(name));
     fs::write(&file, properties).expect("a written file");
@@ -71,7 +71,7 @@ fn restart_through_gate(bench: &mut Bench, gate: &str, id: i32, file: &str) {
 }
 
 /// `lines` are added to the next file of each node.
-fn take_step(bench: &mut Bench, gate: &str, nodes: &[i32], lines: &str) {
+pub(super) fn take_step(bench: &mut Bench, gate: &str, nodes: &[i32], lines: &str) {
     for id in nodes {
         let file = bench.next_file(gate, *id) + lines;
         restart_through_gate(bench, gate, *id, &file);

@@ -249,14 +249,18 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
     );
     ask::allow(broker, "User:app", GROUP, "team/app", DESCRIBE).expect("an ACL");
     soak.expect(
-        "gate restart 3001",
+        "gate restart 3001 --accept same-access",
         1,
         "may-restart",
         "can't store ACL Allow User:app Describe on Group team/app",
     );
     let answer = soak.expect("status", 1, "zookeeper-can-store", "team/app");
     soak.follow(&answer, "delete-unstorable");
-    soak.until("gate restart 3001", |answer| answer["exit_code"] == 0);
+    // Nothing shows that the ACL was lost, and not revoked.
+    soak.expect("gate restart 3001", 2, "same-access", acl);
+    soak.until("gate restart 3001 --accept same-access", |answer| {
+        answer["exit_code"] == 0
+    });
     soak.cluster.restart_brokers(BrokerMode::Kraft);
 
     // The repair of the lost ACL needs an election, which would stop all writes now.

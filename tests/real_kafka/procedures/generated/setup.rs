@@ -345,7 +345,7 @@ impl Setup {
         }
         // Once the last ZooKeeper broker has stopped, no node before 3.7 reports the address of ZooKeeper.
         if self.kafka < "3.7" && self.delivery == Delivery::WhileStopped {
-            checks.push("access-compared");
+            checks.extend(["access-compared", "retention-compared"]);
         }
         checks
     }
