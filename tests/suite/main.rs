@@ -76,6 +76,7 @@ mod verdicts {
     pub(crate) mod rounds;
     /// No gate is open before harm that can't be undone.
     pub(crate) mod harm {
+        mod changed_lines;
         mod changes;
         mod controllers;
         mod every_setting;

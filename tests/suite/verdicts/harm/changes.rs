@@ -162,19 +162,19 @@ impl Case<'_> {
 }
 
 /// A node on its host, with its next file.
-struct Host {
+pub(super) struct Host {
     cluster: Cluster,
     id: NodeId,
-    file: String,
+    pub(super) file: String,
 }
 
 impl Host {
-    fn new(cluster: Cluster, id: NodeId, start: Start) -> Self {
+    pub(super) fn new(cluster: Cluster, id: NodeId, start: Start) -> Self {
         let file = start.file(&cluster, id);
         Self { cluster, id, file }
     }
 
-    fn arguments(&self, gate: &Gate) -> Arguments {
+    pub(super) fn arguments(&self, gate: &Gate) -> Arguments {
         Arguments {
             nodes: vec![subject(self.id)],
             member: None,
@@ -200,7 +200,7 @@ impl Host {
         }
     }
 
-    async fn snapshot_of(&self, gate: &'static Gate) -> Snapshot {
+    pub(super) async fn snapshot_of(&self, gate: &'static Gate) -> Snapshot {
         let selector = Selector::Node(subject(self.id));
         let goal = Goal::of_gate(gate, Arguments::default())
             .only(&[selector])
