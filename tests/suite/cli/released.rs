@@ -1,4 +1,5 @@
 //! A snapshot of every released format keeps its exit codes: those of 0.7.0, or of the later release that wrote it.
+//! A gate whose data the snapshot lacks only has its former code with `--accept snapshot-has-data`.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -18,6 +18,11 @@ pub(crate) fn accepting(mut snapshot: Snapshot, waivers: impl IntoIterator<Item 
     snapshot
 }
 
+/// For a recording that is older than a check of its step, and so lacks the data of that check.
+pub(crate) fn without_later_data(snapshot: Snapshot) -> Snapshot {
+    accepting(snapshot, [Waiver::Id("snapshot-has-data")])
+}
+
 /// The checks that have failed or are unknown.
 pub(crate) fn closing_checks(report: &Report) -> Vec<&'static str> {
     let closing = report.findings.iter().filter(|it| it.status < FindingStatus::Skipped);

@@ -362,7 +362,7 @@ fn brokers_report_a_random_controller_if_the_quorum_is_active() {
     );
     assert_eq!(
         names(&[(1, 1)], &[1; 24]),
-        Err(ErrorKind::NotAsked),
+        Err(ErrorKind::NotApplicable),
         "a single live broker proves nothing"
     );
 }

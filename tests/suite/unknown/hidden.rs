@@ -31,6 +31,7 @@ use support::simulated::situations::{
     Addresses, BROKERS, CONTROLLERS, SITUATIONS, clusters, happen, hidden_things, snapshot,
 };
 
+use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::{membership, rollback};
 use crate::unknown::permits::{has_replaced_controllers, require_rule};
 use crate::unknown::silent_nodes::SIMILAR;
@@ -635,7 +636,9 @@ async fn broker_only_starts_in_migration_mode_if_the_controllers_have_the_flag()
         Some(Hidden::Permission(Permission::DescribeCluster)),
     ] {
         let report = answer(start, "broker-2-on-kraft", &[down], hidden).await;
-        assert!(report.verdict.is_yes(), "{}", report.summary);
+        // A broker that returns to ZooKeeper needs the comparison of both sides, whether it runs or is down.
+        let is_uncompared = hidden.is_some() && closing_checks(&report) == ["zookeeper-compared"];
+        assert!(report.verdict.is_yes() || is_uncompared, "{}", report.summary);
         for report in [
             answer(start, "broker-2-on-kraft", &[down, (3003, Fault::FlagOff)], hidden).await,
             answer(start, "controller-3001-without-the-flag", &[down], hidden).await,

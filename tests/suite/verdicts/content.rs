@@ -23,7 +23,7 @@ use kraft_check::simulator::content::Znodes;
 use kraft_check::simulator::{SharedCluster, Version, phases};
 use serde_json::Value;
 use support::answers::RULES;
-use support::simulated::{Fate, Simulated, cluster, health_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, gate_plan, two_probes};
 
 use crate::harness::acceptance::accepting;
 use crate::harness::gates::{gate, rollback};
@@ -53,7 +53,7 @@ fn network(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Arc<ConnectionPool> {
 fn plan(content: ContentPlan) -> Plan {
     Plan {
         content,
-        ..health_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
+        ..gate_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
     }
 }
 
@@ -67,7 +67,8 @@ fn expected() -> Expected {
 pub(crate) async fn snapshot(phase: &str, edit: impl FnOnce(&mut Znodes)) -> Snapshot {
     let plan = Plan {
         interruptions: true,
-        ..plan(ContentPlan::Always)
+        all_settings: true,
+        ..plan(ContentPlan::Rollback)
     };
     two_probes(&network(phase, edit), &plan, &expected()).await
 }
@@ -456,7 +457,7 @@ fn real_differences_have_their_cause_and_cure() {
         ),
         (
             "02-only-in-zookeeper",
-            "gate rollback --accept same-access",
+            "gate rollback --accept same-access --accept snapshot-has-data",
             "Open",
             "Only in ZooKeeper: quota producer_byte_rate of client id batch",
         ),

@@ -12,7 +12,7 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
 use support::recordings::snapshots;
 
-use crate::harness::acceptance::{accepting, closing_checks};
+use crate::harness::acceptance::{accepting, closing_checks, without_later_data};
 use crate::harness::gates::rollback;
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::{matches_schema, snapshot as in_phase};
@@ -66,7 +66,7 @@ fn status_begins_with_the_cause_and_names_the_way_out() {
 #[test]
 fn fault_that_only_a_rollback_cures_does_not_close_the_gate() {
     for name in ["no-commands-stop-controllers", "same-id-stop-controllers"] {
-        let report = rollback(None, &recording(name));
+        let report = rollback(None, &without_later_data(recording(name)));
         assert_eq!(
             (report.verdict_word(), steps(&report)[0]),
             ("open", "stop-controllers"),
@@ -94,7 +94,7 @@ fn each_risk_must_be_accepted_and_is_repeated_as_a_warning() {
         );
         matches_schema(&closed, "rollback");
 
-        let open = rollback(None, &accepting(recording(name), risks.clone()));
+        let open = rollback(None, &accepting(without_later_data(recording(name)), risks.clone()));
         assert_eq!(
             (open.verdict_word(), steps(&open)[0]),
             ("open", step),
@@ -108,7 +108,9 @@ fn each_risk_must_be_accepted_and_is_repeated_as_a_warning() {
         for risk in &risks {
             let others = risks.iter().copied().filter(|other| other != risk);
             assert!(
-                !rollback(None, &accepting(recording(name), others)).verdict.is_yes(),
+                !rollback(None, &accepting(without_later_data(recording(name)), others))
+                    .verdict
+                    .is_yes(),
                 "{name} without {risk:?}"
             );
         }

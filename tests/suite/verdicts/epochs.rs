@@ -9,7 +9,7 @@ use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Report;
 
 use super::emergencies::{recording, risks, steps};
-use crate::harness::acceptance::accepting;
+use crate::harness::acceptance::{accepting, without_later_data};
 use crate::harness::gates::{restart, rollback};
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::matches_schema;
@@ -52,7 +52,10 @@ fn old_epochs_block_the_stop_of_the_controllers_until_a_person_accepts_them() {
         "(kraft-check gate rollback --timeout=10m --output=zookeeper-shell || true) | zookeeper-shell.sh 127."
     ));
 
-    let open = rollback(None, &accepting(snapshot, [Waiver::Id("zookeeper-has-epochs")]));
+    let open = rollback(
+        None,
+        &accepting(without_later_data(snapshot), [Waiver::Id("zookeeper-has-epochs")]),
+    );
     assert_eq!(
         (open.verdict_word(), steps(&open), shell_input(&open)),
         ("open", vec!["stop-controllers"], String::new())

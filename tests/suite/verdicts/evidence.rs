@@ -14,7 +14,7 @@ use kraft_check::report::exit::for_report;
 
 use super::emergencies::{recording, risks, steps};
 use super::migration::gates::snapshot;
-use crate::harness::acceptance::accepting;
+use crate::harness::acceptance::{accepting, without_later_data};
 use crate::harness::gates::{gate, restart, rollback};
 use crate::unknown::hidden::questions;
 use crate::verdicts::health::lost_disks::add_leaderless;
@@ -176,7 +176,10 @@ fn controllers_keep_running_while_a_replica_catches_up() {
     let report = rollback(None, &snapshot);
     assert_eq!(answer(&report), ("not_yet", "replicas-caught-up", "wait-for-replicas"));
     assert_eq!(risks(&report), [Waiver::Id("replicas-caught-up")].into());
-    let accepted = rollback(None, &accepting(snapshot, [Waiver::Id("replicas-caught-up")]));
+    let accepted = rollback(
+        None,
+        &accepting(without_later_data(snapshot), [Waiver::Id("replicas-caught-up")]),
+    );
     assert_eq!(
         (accepted.verdict_word(), steps(&accepted)[0]),
         ("open", "stop-controllers")

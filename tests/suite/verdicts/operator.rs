@@ -60,7 +60,7 @@ use Accident::{
     Stopped,
 };
 use support::random::sample;
-use support::simulated::{Fate, Simulated, cluster, health_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, gate_plan, two_probes};
 
 const ACCIDENTS: [Accident; 14] = [
     Stopped(2),
@@ -165,7 +165,7 @@ impl World {
         Self {
             cluster,
             network,
-            plan: health_plan(&brokers, &controllers, true),
+            plan: gate_plan(&brokers, &controllers, true),
             expected: Expected {
                 brokers: Some(brokers),
                 ..Expected::default()

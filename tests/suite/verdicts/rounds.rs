@@ -14,7 +14,7 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, Mode, NodeFault, SharedCluster, Version};
 use support::random::all_or_some;
-use support::simulated::{Fate, Simulated, cluster, health_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, gate_plan, two_probes};
 
 use crate::harness::acceptance::OF_RELEASES;
 use crate::harness::gates::{gate, rollback, upgrade};
@@ -62,7 +62,7 @@ pub(crate) async fn snapshot(cluster: &Cluster, at_once: usize) -> Snapshot {
     let plan = Plan {
         depth: Depth::Upgrade,
         interruptions: true,
-        ..health_plan(&brokers, &(3001..=3003).collect(), false)
+        ..gate_plan(&brokers, &(3001..=3003).collect(), false)
     };
     let network = Simulated::new(SharedCluster::new(cluster.clone()), Box::new(|| Fate::Calm));
     let expected = Expected {

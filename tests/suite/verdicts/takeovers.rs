@@ -14,7 +14,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
 
 use super::emergencies::{recording, risks, steps};
-use crate::harness::acceptance::accepting;
+use crate::harness::acceptance::{accepting, without_later_data};
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::worded::Worded;
 
@@ -139,7 +139,7 @@ fn printed_loss_closes_the_rollback_although_a_broker_is_the_controller() {
         ("blocked", [Waiver::Id("zookeeper-has-content")].into())
     );
     assert_eq!(
-        rollback(None, &accepting(snapshot, risks(&report))).verdict_word(),
+        rollback(None, &accepting(without_later_data(snapshot), risks(&report))).verdict_word(),
         "open"
     );
 }

@@ -256,6 +256,15 @@ pub fn health_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, w
     }
 }
 
+/// Also reads what the checks about lasting harm need, so that one snapshot serves every gate.
+pub fn gate_plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pages: bool) -> Plan {
+    Plan {
+        content: ContentPlan::Rollback,
+        topic_ids: true,
+        ..health_plan(brokers, controllers, with_pages)
+    }
+}
+
 /// Two probes, 1 s apart, or longer to confirm a danger.
 pub async fn two_probes(network: &Arc<ConnectionPool>, plan: &Plan, expected: &Expected) -> Snapshot {
     let depth = plan.depth;

@@ -112,6 +112,9 @@ async fn only_a_weaker_retention_closes_the_switch_to_kraft() {
         ("retention.ms", Some(text("-1")), Some(text("1000")), true),
         ("cleanup.policy", Some(text("compact")), None, true),
         ("retention.ms", Some(text("1000")), Some(text("-1")), false),
+        ("retention.ms", None, Some(text("1000")), true),
+        ("retention.ms", None, Some(text("-1")), false),
+        ("retention.ms", Some(text("1000")), None, false),
         ("max.message.bytes", Some(text("1000")), None, false),
     ] {
         let snapshot = with_item("metadata-copied", of_topic(name), in_zookeeper, in_kraft).await;
@@ -135,13 +138,17 @@ async fn what_would_come_back_closes_the_rollback() {
 async fn unread_users_only_matter_to_a_listener_with_sasl() {
     let mut snapshot = with_item("metadata-copied", user(), None, Some(Value::Salt(1))).await;
     contents(&mut snapshot).for_each(|sides| sides.zookeeper.result = Err(timeout()));
-    assert_eq!(to_kraft(&snapshot).verdict, Verdict::Complete);
+    let of_retention = Waiver::Id("retention-compared");
+    assert_needs_acceptance(to_kraft, &snapshot, Verdict::Unknown, of_retention);
     for broker in nodes(&mut snapshot, NodeKind::Broker) {
         set(broker, "listeners", "PLAINTEXT://:9092,SASL_SSL://:9094", IN_FILE);
         let protocols = "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT";
         set(broker, "listener.security.protocol.map", protocols, IN_FILE);
     }
-    assert_needs_acceptance(to_kraft, &snapshot, Verdict::Unknown, Waiver::Id("access-compared"));
+    let snapshot = accepting(snapshot, [of_retention]);
+    assert_eq!(closing_checks(&to_kraft(&snapshot)), ["access-compared"]);
+    let accepted = accepting(snapshot, [Waiver::Id("access-compared")]);
+    assert_eq!(to_kraft(&accepted).verdict, Verdict::Complete);
 }
 
 #[tokio::test(start_paused = true)]

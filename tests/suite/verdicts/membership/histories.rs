@@ -13,7 +13,7 @@ use kraft_check::report::action::Action;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Mode, SharedCluster, Version, phases};
 use support::random::{cases, seed};
-use support::simulated::{Fate, Simulated, cluster, endpoint, health_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, endpoint, gate_plan, two_probes};
 
 use crate::harness::gates::{ask_for, membership, restart};
 
@@ -64,7 +64,7 @@ impl World {
         let plan = Plan {
             leaving,
             expected_brokers: Some(self.brokers.clone()),
-            ..health_plan(&running, &CONTROLLERS.into(), false)
+            ..gate_plan(&running, &CONTROLLERS.into(), false)
         };
         let expected = Expected {
             brokers: Some(self.brokers.clone()),

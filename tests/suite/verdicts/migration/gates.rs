@@ -22,9 +22,9 @@ use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::rules::quorum::releases::UpgradeLimit;
 use kraft_check::simulator::{Cluster, SharedCluster, Version, phases};
 use support::recordings::snapshots;
-use support::simulated::{Fate, Simulated, cluster, health_plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, gate_plan, two_probes};
 
-use crate::harness::acceptance::{OF_RELEASES, assert_needs_acceptance, closing_checks};
+use crate::harness::acceptance::{OF_RELEASES, accepting, assert_needs_acceptance, closing_checks};
 use crate::harness::gates::{gate, restart};
 use crate::harness::schema;
 
@@ -45,7 +45,7 @@ async fn snapshot_with(phase: &str, has_metrics: bool) -> Snapshot {
         }
     }
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
-    let plan = health_plan(&BROKERS.into(), &CONTROLLERS.into(), has_metrics);
+    let plan = gate_plan(&BROKERS.into(), &CONTROLLERS.into(), has_metrics);
     let expected = Expected {
         brokers: Some(BROKERS.into()),
         ..Expected::default()
@@ -368,6 +368,7 @@ async fn each_failed_requirement_closes_its_gate() {
             "same-access",
             "same-retention",
             "access-compared",
+            "retention-compared",
             "metadata-is-durable",
         ])
         .collect();
@@ -376,7 +377,7 @@ async fn each_failed_requirement_closes_its_gate() {
         STAGES
             .iter()
             .flat_map(|stage| &stage.milestone)
-            .flat_map(|it| it.step.checks)
+            .flat_map(|it| it.step.own_checks())
             .map(|check| check.id)
             .collect()
     );
@@ -384,7 +385,9 @@ async fn each_failed_requirement_closes_its_gate() {
 
 #[tokio::test(start_paused = true)]
 async fn old_releases_close_the_first_gate_until_a_person_accepts_their_defects() {
-    let ready = snapshot("nothing-begun").await;
+    let mut ready = snapshot("nothing-begun").await;
+    // The content of ZooKeeper would show that the defects have nothing to damage.
+    ready.probes.iter_mut().for_each(|probe| probe.content = None);
     let judge = |change: &dyn Fn(&mut Snapshot)| {
         let mut changed = ready.clone();
         change(&mut changed);
@@ -502,7 +505,7 @@ fn unreadable_log_of_kafka_4_does_not_matter_for_the_migration() {
 /// Most clusters don't let other hosts connect to ZooKeeper.
 #[tokio::test(start_paused = true)]
 async fn unreachable_zookeeper_is_only_a_warning_unless_required() {
-    let mut snapshot = snapshot("metadata-copied").await;
+    let mut snapshot = accepting(snapshot("metadata-copied").await, [Waiver::Id("retention-compared")]);
     let judge = |snapshot: &Snapshot| gate(STAGES[2], None, snapshot);
     assert_eq!(
         (
@@ -578,6 +581,8 @@ async fn brokers_are_restarted_only_while_zookeeper_is_running() {
             let report = gate(STAGES[index], None, &snapshot);
             if phase == "quorum-up" {
                 assert_eq!(closing_checks(&report), ["zookeeper-was-read"], "{kind:?}");
+            } else if phase == "metadata-copied" {
+                assert_eq!(closing_checks(&report), ["retention-compared"], "{kind:?}");
             } else {
                 assert_eq!(report.verdict_word(), "open", "{phase}: {kind:?}");
                 assert!(warns_about_zookeeper(&report), "{phase}: {kind:?}");

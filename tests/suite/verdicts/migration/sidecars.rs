@@ -20,7 +20,7 @@ use kraft_check::report::Verdict;
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Mode, SharedCluster, Version};
 use support::random::number;
-use support::simulated::{Fate, Simulated, cluster, health_plan, probe_at, two_probes};
+use support::simulated::{Fate, Simulated, cluster, gate_plan, probe_at, two_probes};
 use tokio::task::LocalSet;
 use tokio::time::{Instant, sleep};
 
@@ -86,7 +86,7 @@ impl World {
             fleet,
             cluster,
             network: Arc::new(ConnectionPool::new(network)),
-            plan: health_plan(&brokers, &controllers, false),
+            plan: gate_plan(&brokers, &controllers, false),
             files: RefCell::new(brokers.iter().map(|id| (*id, Mode::Zookeeper)).collect()),
             expected: Expected {
                 brokers: Some(brokers),

@@ -16,7 +16,7 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::report::{FindingStatus, Report, Verdict};
 use kraft_check::simulator::topics::{Partition, Topic};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
-use support::simulated::{Fate, Simulated, cluster, health_plan, probe_at, two_probes};
+use support::simulated::{Fate, Simulated, cluster, gate_plan, probe_at, two_probes};
 use tokio::time::Instant;
 
 use crate::harness::gates::{gate, restart};
@@ -62,7 +62,7 @@ fn pool(cluster: Cluster) -> Arc<ConnectionPool> {
 fn plan() -> Plan {
     Plan {
         interruptions: true,
-        ..health_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
+        ..gate_plan(&BROKERS.into(), &CONTROLLERS.into(), false)
     }
 }
 

@@ -17,7 +17,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::render::advice::fix_text;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
-use support::simulated::{Fate, Simulated, cluster, health_plan, plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, gate_plan, plan, two_probes};
 
 use crate::harness::acceptance::{OF_RELEASES, assert_needs_acceptance};
 use crate::harness::gates::{gate, upgrade};
@@ -51,12 +51,9 @@ pub(crate) async fn snapshot(phase: &str, faults: &[(NodeId, Fault)]) -> Snapsho
     }
     cluster.advance(LOST_MS);
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
-    let broker_metrics_url = Some(UrlTemplate("http://simulated.example/{id}".to_owned()));
-    let plan = plan(&BROKERS.into(), &CONTROLLERS.into(), true);
     let plan = Plan {
         depth: Depth::Upgrade,
-        broker_metrics_url,
-        ..plan
+        ..gate_plan(&BROKERS.into(), &CONTROLLERS.into(), true)
     };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
@@ -755,7 +752,7 @@ async fn with_two_voters(phase: &str) -> Snapshot {
     let network = Simulated::new(SharedCluster::new(cluster), Box::new(|| Fate::Calm));
     let plan = Plan {
         depth: Depth::Upgrade,
-        ..health_plan(&BROKERS.into(), &voters.into(), true)
+        ..gate_plan(&BROKERS.into(), &voters.into(), true)
     };
     two_probes(&Arc::new(ConnectionPool::new(network)), &plan, &Expected::default()).await
 }
