@@ -6,18 +6,18 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::kafka::model::{DEFAULT_CONFIG, STATIC_BROKER_CONFIG};
 use kraft_check::kafka::releases::{REFUSED, Refused};
 use kraft_check::kafka::{Error, ErrorKind};
+use kraft_check::probe::Plan;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::trial::{Host, NodeProcess};
 use kraft_check::probe::snapshot::{
     ControllerRegistration, Depth, Expected, HighestTimestamp, Node, NodeId, NodeKind, Sample, Snapshot, Waiver,
 };
-use kraft_check::probe::{Plan, UrlTemplate};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::advice::fix_text;
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Cluster, Fault, NodeFault, SharedCluster, Version, phases};
-use support::simulated::{Fate, Simulated, cluster, gate_plan, plan, two_probes};
+use support::simulated::{Fate, Simulated, cluster, gate_plan, two_probes};
 
 use crate::harness::acceptance::{OF_RELEASES, assert_needs_acceptance};
 use crate::harness::gates::{gate, upgrade};
