@@ -108,12 +108,15 @@ fn next(report: &Report) -> Option<&'static str> {
 async fn znodes_are_deleted_only_if_every_controller_is_stopped() {
     let mut stopped = snapshot("controllers-stopped").await;
     // Controllers that have failed look the same, so a person confirms that they were stopped.
-    assert!(
-        rollback(None, &stopped)
-            .actions
-            .iter()
-            .all(|action| !action.loss.is_irreversible() && action.commands.is_empty())
-    );
+    for action in rollback(None, &stopped).actions {
+        assert!(action.commands.is_empty(), "{}", action.id);
+        assert_eq!(
+            action.loss.is_irreversible(),
+            action.id == "accept-risk",
+            "{}",
+            action.id
+        );
+    }
     stopped.expected.controllers_stopped = true;
     let report = rollback(None, &stopped);
     assert!(report.actions[0].loss.is_irreversible());
