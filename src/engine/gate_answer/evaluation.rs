@@ -77,7 +77,7 @@ impl GateEvaluation {
         if evaluation.done.is_none() && query.gate.takes_file() {
             evaluation.add_start_failures(query);
         }
-        // An earlier step can end the harm, so it is no reason to stop waiting for that step.
+        // An earlier step can end the harm, so a wait for that step must continue.
         let awaits_step = evaluation.results.iter().any(CheckResult::is_step_due);
         let changes = if is_due && !awaits_step {
             query.further_changes()

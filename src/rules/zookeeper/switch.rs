@@ -242,7 +242,7 @@ fn is_weakened(item: &Item, before: &Items, after: &Items, defaults: &[Settings]
         .any(|broker| protection.is_weakened(before, after, Some(broker)))
 }
 
-/// What each running broker applies to a topic without its own value. If all are down, the next file stands in, unless
+/// What each running broker applies to a topic without its own value. If all are down, the next file is used, unless
 /// a dynamic setting can replace its lines.
 fn defaults_of_brokers(view: &ClusterView<'_>, sides: [&Items; 2]) -> Vec<Settings> {
     let running = view
