@@ -108,9 +108,10 @@ impl Case<'_> {
         let state = self.before.quorum.state();
         let is_harmful = match self.start {
             Start::Controller { has_flag: false } if state == Some(MigrationState::Migration) => {
-                return self.before.quorum.controllers[&self.id]
-                    .flag
-                    .then_some(Harm::Finalization);
+                // The stop of the leader can elect a controller without the flag, which finalizes before this start.
+                let is_unfinished = self.cluster().quorum.state() == state;
+                let has_flag = self.before.quorum.controllers[&self.id].flag;
+                return (has_flag && is_unfinished).then_some(Harm::Finalization);
             }
             Start::Controller { .. } => {
                 let causes_election = self.down == Down::Nobody && self.before.quorum.active_id() == Some(self.id);
