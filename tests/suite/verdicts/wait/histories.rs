@@ -176,7 +176,8 @@ async fn only_the_last_probe_before_the_migration_reads_topic_ids() {
             shared.clone(),
             Box::new(|| Fate::Calm),
         )));
-        for (probes, expected) in (1..).zip(warnings) {
+        // With its jitter, a pause takes 8 to 12 seconds. So these timeouts allow one, two and three probes.
+        for (seconds, expected) in [7, 15, 27].into_iter().zip(warnings) {
             let live = Live {
                 access: ClientSecurity::default(),
                 notices: ConfigMessages::default(),
@@ -188,8 +189,7 @@ async fn only_the_last_probe_before_the_migration_reads_topic_ids() {
                 samples: 3,
                 interval: 10 * SECOND,
                 is_interval_fixed: true,
-                // The wait ends after this many probes.
-                timeout: SECOND * (10 * probes - 3),
+                timeout: SECOND * seconds,
                 ..RULES
             };
             let waiting = Waiting {
