@@ -3,6 +3,7 @@
 
 pub mod changed_settings;
 pub(crate) mod conflicts;
+pub mod defects;
 
 use std::collections::BTreeMap;
 

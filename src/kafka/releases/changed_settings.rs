@@ -16,7 +16,6 @@
 //!
 //! In this file, `name` is the full name of a setting, and `base` is the name without the prefix of a listener.
 
-use crate::kafka::TargetRelease;
 use crate::kafka::model::{Configs, DEFAULT_CONFIG};
 use crate::kafka::releases::conflicts::{conflicts, is_compared};
 use crate::kafka::releases::{self, ADDED, Minor, REFUSED, REMOVED, REMOVED_CLASSES, Refused};
@@ -85,32 +84,6 @@ static REPLACED_CLASSES: &[(&str, &str)] = &[
         "kafka.security.authorizer.AclAuthorizer",
         "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     ),
-];
-
-/// A patch release that harms a cluster.
-#[derive(Debug)]
-pub struct Defect {
-    minor: Minor,
-    patch: u8,
-    /// The first release without the defect.
-    pub fixed: &'static str,
-    pub effect: &'static str,
-}
-
-static DEFECTS: &[Defect] = &[
-    Defect {
-        minor: (4, 0),
-        patch: 0,
-        fixed: "4.0.1",
-        effect: "old consumers can't join their group (KAFKA-19444), and a controller that was \
-            formatted before 3.3 might not start",
-    },
-    Defect {
-        minor: (4, 2),
-        patch: 0,
-        fixed: "4.2.1",
-        effect: "transactions hang until all brokers are upgraded (KAFKA-20322)",
-    },
 ];
 
 const JWKS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
@@ -230,14 +203,6 @@ fn allowed_url(name: &str, url: Option<&str>) -> Change {
     let url = url.map_or_else(|| format!("<{name}>"), ToOwned::to_owned);
     let message = format!("needs -D{ALLOWED_URLS}={url} in KAFKA_OPTS");
     Change::new(name, Effect::Unreadable, &message)
-}
-
-/// The known defect of this release. A release without a patch number counts as patch 0.
-pub fn defect(release: TargetRelease) -> Option<&'static Defect> {
-    let patch = release.patch.unwrap_or_default();
-    DEFECTS
-        .iter()
-        .find(|defect| defect.minor == release.minor() && defect.patch == patch)
 }
 
 /// The names and values of the settings that aren't defaults. A value that Kafka hides is `None`.

@@ -15,6 +15,7 @@ pub const RESERVED_ID_MAX: &str = "reserved.broker.max.id";
 pub const MIGRATION_FLAG: &str = "zookeeper.metadata.migration.enable";
 pub const ZOOKEEPER: &str = "zookeeper.connect";
 pub const ZOOKEEPER_TLS: &str = "zookeeper.ssl.client.enable";
+pub const TIERED_STORAGE: &str = "remote.log.storage.system.enable";
 pub const ZOOKEEPER_ACLS: &str = "zookeeper.set.acl";
 pub const VOTERS: &str = "controller.quorum.voters";
 pub const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
@@ -49,7 +50,7 @@ pub const DEFAULT_MECHANISM: &str = "GSSAPI";
 /// This isn't a setting of Kafka. It stands for the variable with which a container image formats its disk.
 pub const CLUSTER_ID: &str = "cluster.id";
 
-const NEEDED: [&str; 27] = [
+const NEEDED: [&str; 28] = [
     CLUSTER_ID,
     EARLY_LISTENERS,
     ROLES,
@@ -75,6 +76,7 @@ const NEEDED: [&str; 27] = [
     LOG_DIRS,
     LOG_DIR,
     METADATA_DIR,
+    TIERED_STORAGE,
     BROKER_MECHANISM,
     CONTROLLER_MECHANISM,
 ];

@@ -47,9 +47,11 @@ pub(crate) const RELEASE_WITH_DEFECTS: Notice = Notice {
             _ => Vec::new(),
         }
     },
-    meaning: "This Kafka version has known bugs that affect the migration.",
+    meaning: "This Kafka version has known bugs that affect the migration. Before 3.7.2 and in 3.8.0, a dynamic \
+        setting can cut the retention to 7 days (KAFKA-17584). Before 3.9.1, a follower can delete committed records \
+        after an election (KAFKA-18991).",
     manual_steps: &[KAFKA_VERSION],
-    advice: "Upgrade to the latest 3.9 release before you start the migration. The minimum is 3.7.1.",
+    advice: "Upgrade to the latest 3.9 release before you start the migration.",
     documentation: documentation::UPGRADE,
 };
 

@@ -4,7 +4,8 @@ use crate::engine::addendum::Addendum;
 use crate::engine::advice::gate::{actions_while_closed, remaining_actions};
 use crate::engine::coverage::find_warnings;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Refusal, Steps};
-use crate::kafka::releases::changed_settings::defect;
+use crate::kafka::releases::defects::{Defects, Reach, defects};
+use crate::kafka::server_properties::settings::TIERED_STORAGE;
 use crate::probe::snapshot::Depth;
 use crate::questions::health::releases::FEATURES_BELOW_DEFAULT;
 use crate::questions::upgrade::old_clients::{last_chance_for_old_clients, old_clients};
@@ -16,6 +17,7 @@ use crate::report::Verdict;
 use crate::report::action::Action;
 use crate::rules::documentation;
 use crate::rules::prelude::*;
+use crate::rules::settings::changes::configurations;
 
 pub static UPGRADE: Gate = Gate {
     parameter: Parameter::Release,
@@ -79,19 +81,19 @@ fn complete_installation(mut action: Action, query: &GateQuery<'_>) -> Action {
     if action.kind != RemedyKind::Install {
         return action;
     }
-    if let Some(defect) = defect(to)
-        && to.patch.is_none()
-    {
-        let caution = Caution::requirement(
-            "install-patch-release",
-            "release-sound",
-            "Install {fixed} or later. Before, {effect}.",
-        );
-        action.cautions.push(
-            caution
-                .with("fixed", defect.fixed.to_string())
-                .with("effect", defect.effect),
-        );
+    let is_tiered = configurations(query.view()).any(|configs| configs.value(TIERED_STORAGE) == Some("true"));
+    let counts = |reach| match reach {
+        // With a patch number, `release-sound` has already objected.
+        Reach::Upgraded => to.patch.is_none(),
+        Reach::All => true,
+        Reach::WithTieredStorage => is_tiered,
+    };
+    if let Some(Defects { effects, fixed }) = defects(to.minor(), to.patch.unwrap_or_default(), counts) {
+        let template = "Install {fixed} or later. Before, {effect}.";
+        let caution = Caution::requirement("install-patch-release", "release-sound", template);
+        action
+            .cautions
+            .push(caution.with("fixed", fixed).with("effect", effects));
     }
     // With a node, this gate is the precondition, so it isn't added again.
     if query.nodes.is_empty() {

@@ -13,8 +13,10 @@ use crate::facts::migration_state::quorum_has_left_zookeeper;
 use crate::facts::releases::{metadata_version, newest_level, running, target};
 use crate::facts::{api_versions_evidence, response_evidence};
 use crate::framework::step::Queue;
+use crate::kafka::TargetRelease;
 use crate::kafka::releases::Minor;
-use crate::kafka::releases::changed_settings::{Change, Defect, Effect, changes, defect, is_set};
+use crate::kafka::releases::changed_settings::{Change, Effect, changes, is_set};
+use crate::kafka::releases::defects::{Defects, Reach, defects};
 use crate::kafka::releases::metadata_version::{level, level_name};
 use crate::probe::snapshot::{ApiVersions, TopicSetting};
 use crate::probe::upgrade::{SEGMENT_BYTES, TIMESTAMP_AFTER_MAX, TIMESTAMP_TYPE};
@@ -40,14 +42,11 @@ pub const LEFT_ZOOKEEPER: Signal<bool> = signal("end of the migration from ZooKe
 /// Whether the target release has no known serious defect. The signal is also true if the question names no patch
 /// release.
 pub const TARGET_IS_SOUND: Signal<bool> = signal("release without a serious defect", |view, _| {
-    let defect = defect_of_target(view);
-    let describe = |defect: &Defect| format!("{}. Use {} or later", defect.effect, defect.fixed);
-    Ok(Measurement::new(defect.is_none(), None).with_examples(defect.map(describe)))
+    let of_target = |to: TargetRelease| defects(to.minor(), to.patch?, |reach| reach == Reach::Upgraded);
+    let found = view.proposal.upgrade_to.and_then(of_target);
+    let describe = |Defects { effects, fixed }| format!("{effects}. Use {fixed} or later");
+    Ok(Measurement::new(found.is_none(), None).with_examples(found.map(describe)))
 });
-
-fn defect_of_target(view: &ClusterView<'_>) -> Option<&'static Defect> {
-    defect(view.proposal.upgrade_to.filter(|release| release.patch.is_some())?)
-}
 
 pub const RUNS_TARGET: Signal<bool> = signal("release of the upgrade", |view, subject| {
     let node = view.node(subject)?;

@@ -2,6 +2,8 @@
 //!
 //! `ApiVersions` only reveals the minor release, so a defect counts for all patch releases.
 
+use crate::kafka::releases::defects::{Defects, Reach, defects};
+
 /// A defect that keeps the migration state at PRE_MIGRATION although all conditions are met.
 struct Defect {
     jira: &'static str,
@@ -75,19 +77,20 @@ pub fn driver_bug_lines() -> impl Iterator<Item = String> {
 }
 
 /// The advice for a release, printed after its name and a colon. `minor` is the 9 in Kafka 3.9.
-pub fn release_advice(minor: u8) -> Option<&'static str> {
-    match minor {
-        4 => Some(
-            "ACLs aren't migrated, and the nodes report neither the migration flag nor the \
-             migration state. Upgrade to Kafka 3.9 first, or at least to 3.7.1",
-        ),
-        5 | 6 => Some("the migration has known defects. Upgrade to Kafka 3.9 first, or at least to 3.7.1"),
-        7 => Some("the migration has known defects in 3.7.0. Use 3.7.1 or later, preferably 3.9"),
-        8 => Some(
-            "after a failover, changes can be missing in ZooKeeper (KAFKA-16667). In 3.8.0, the \
-             migration can also fail to start (KAFKA-17506). Afterward, the controllers ignore \
-             unclean.leader.election.enable until 3.9 (KAFKA-12670). Upgrade to Kafka 3.9 first",
-        ),
-        _ => None,
-    }
+pub fn release_advice(minor: u8) -> Option<String> {
+    let of_migration = match minor {
+        4 => "ACLs aren't migrated, and the nodes report neither the migration flag nor the migration state",
+        5 | 6 => "the migration has known defects",
+        7 => "the migration has known defects in 3.7.0",
+        8 => {
+            "after a failover, changes can be missing in ZooKeeper (KAFKA-16667). In 3.8.0, the migration can also \
+             fail to start (KAFKA-17506). Afterward, the controllers ignore unclean.leader.election.enable until 3.9 \
+             (KAFKA-12670)"
+        }
+        _ => return None,
+    };
+    let Defects { fixed, .. } = defects((3, minor), 0, |reach| reach == Reach::All)?;
+    Some(format!(
+        "{of_migration}. This release can also delete records. Upgrade to Kafka {fixed} or later first"
+    ))
 }
