@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use crate::kafka::releases::{Minor, Order, is_removed, orders};
 use crate::kafka::server_properties::settings::{
-    CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, INTER_BROKER_LISTENER, Mode, Settings,
+    CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, INTER_BROKER_LISTENER, Mode, Settings, TIERED_STORAGE,
 };
 
 const AUTO_JOIN: &str = "controller.quorum.auto.join.enable";
@@ -37,6 +37,25 @@ const HEARTBEATS: [(Minor, Order); 3] = [
     ),
 ];
 
+/// `LogConfig.validateBrokerLogConfigValues` has these. The generated table only knows `KafkaConfig`.
+const COMPACTION_LAGS: Order = at_most(
+    ("log.cleaner.min.compaction.lag.ms", 0),
+    "log.cleaner.max.compaction.lag.ms",
+);
+const LOCAL_RETENTIONS: [Order; 2] = [
+    at_most(("log.local.retention.bytes", -2), "log.retention.bytes"),
+    at_most(("log.local.retention.ms", -2), "log.retention.ms"),
+];
+
+const fn at_most(low: (&'static str, i64), high: &'static str) -> Order {
+    Order {
+        low,
+        high: (high, i64::MAX),
+        gap: 0,
+        off: -1,
+    }
+}
+
 const fn below(heartbeat: &'static str, session: &'static str) -> Order {
     Order {
         low: (heartbeat, 5_000),
@@ -56,7 +75,14 @@ pub(crate) struct Conflict {
 }
 
 pub(crate) fn conflicts(settings: &Settings, release: Minor) -> Vec<Conflict> {
-    let mut conflicts: Vec<Conflict> = all_orders(release).filter_map(|it| disorder(settings, it)).collect();
+    let of_tiers = LOCAL_RETENTIONS.iter().filter(|_| settings.is_true(TIERED_STORAGE));
+    let of_logs = of_tiers
+        .chain([&COMPACTION_LAGS])
+        .filter(|_| settings.mode().is_broker());
+    let mut conflicts: Vec<Conflict> = all_orders(release)
+        .chain(of_logs)
+        .filter_map(|it| disorder(settings, it))
+        .collect();
     let mut add = |is_due: bool, name, clause: &str, can_remove| {
         conflicts.extend(is_due.then(|| Conflict {
             name,
@@ -156,6 +182,20 @@ mod tests {
                 Some((3, 9)),
             ),
             ("control.plane.listener.name=PLAINTEXT", Some((3, 9))),
+            (
+                "log.cleaner.min.compaction.lag.ms=9 log.cleaner.max.compaction.lag.ms=8",
+                Some((3, 9)),
+            ),
+            ("log.cleaner.min.compaction.lag.ms=9", None),
+            (
+                "remote.log.storage.system.enable=true log.local.retention.ms=9 log.retention.ms=8",
+                Some((3, 9)),
+            ),
+            (
+                "remote.log.storage.system.enable=true log.local.retention.ms=9 log.retention.ms=-1",
+                None,
+            ),
+            ("log.local.retention.ms=9 log.retention.ms=8", None),
         ] {
             let values = lines.split(' ').filter_map(|line| line.split_once('='));
             let settings = Settings::of_values(values.map(|(name, value)| (name, Some(value))));
