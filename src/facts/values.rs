@@ -159,6 +159,8 @@ pub(crate) struct BrokerSetting<'a> {
     pub(crate) setting: &'static ControllerSetting,
     /// The brokers that have each value, including Kafka's default. The key is `None` if Kafka hides the value.
     pub(crate) values: BTreeMap<Option<&'a str>, Vec<Subject>>,
+    /// Whether the brokers have the value under another name. A controller without it then only causes a warning.
+    pub(crate) is_renamed: bool,
 }
 
 impl BrokerSetting<'_> {

@@ -14,6 +14,8 @@ pub struct ControllerSetting {
     pub is_critical: bool,
     /// A name that Kafka still accepts.
     pub former_name: Option<&'static str>,
+    /// The setting that has the same effect with ZooKeeper, and its default.
+    pub with_zookeeper: Option<(&'static str, u64)>,
     /// Kafka's source file or JIRA issue.
     pub source: &'static str,
 }
@@ -24,6 +26,7 @@ const fn setting(name: &'static str, effect: &'static str, source: &'static str)
         effect,
         is_critical: false,
         former_name: None,
+        with_zookeeper: None,
         source,
     }
 }
@@ -50,6 +53,13 @@ impl ControllerSetting {
     /// `None` if the node doesn't report the value.
     pub fn value<'a>(&self, configs: &'a Configs) -> Option<&'a str> {
         configs.value(self.name)
+    }
+
+    /// The value that has this effect on a ZooKeeper broker, if somebody has raised it above its default.
+    pub(crate) fn raised_value<'a>(&self, configs: &'a Configs) -> Option<(u64, &'a str)> {
+        let (name, default) = self.with_zookeeper?;
+        let value = configs.value(name)?;
+        Some((value.parse().ok().filter(|number| *number > default)?, value))
     }
 
     fn source(&self, configs: &Configs) -> Option<i8> {
@@ -158,11 +168,14 @@ pub static CONTROLLER_SETTINGS: [ControllerSetting; 21] = [
         "leaders are balanced at other times",
         CONTROLLER_SERVER,
     ),
-    setting(
-        "broker.session.timeout.ms",
-        "failed brokers are detected at other times",
-        CONTROLLER_SERVER,
-    ),
+    ControllerSetting {
+        with_zookeeper: Some(("zookeeper.session.timeout.ms", 18_000)),
+        ..setting(
+            "broker.session.timeout.ms",
+            "failed brokers are detected at other times",
+            CONTROLLER_SERVER,
+        )
+    },
     setting(
         "principal.builder.class",
         "the controllers can't read the users' names",

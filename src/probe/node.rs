@@ -93,18 +93,22 @@ pub const ZOOKEEPER_PROPERTIES: [&str; 16] = [
 /// The properties that a recording has of each node.
 fn properties(depth: Depth) -> &'static [&'static str] {
     static ALL: LazyLock<Vec<&str>> = LazyLock::new(|| {
-        let settings = CONTROLLER_SETTINGS
-            .iter()
-            .flat_map(|setting| [Some(setting.name), setting.former_name]);
+        let settings = CONTROLLER_SETTINGS.iter().flat_map(|setting| {
+            [
+                Some(setting.name),
+                setting.former_name,
+                setting.with_zookeeper.map(|(name, _)| name),
+            ]
+        });
         let others = ZOOKEEPER_PROPERTIES
             .into_iter()
             .chain([ADVERTISED_LISTENERS, CONTROLLED_SHUTDOWN, local_name::RULES])
             .chain(settings.flatten());
-        let dynamic = THREAD_COUNTS
-            .into_iter()
-            .chain(LISTENERS)
-            .chain(RETENTION)
-            .chain([CLEANER_ENABLE]);
+        let dynamic = THREAD_COUNTS.into_iter().chain(LISTENERS).chain(RETENTION).chain([
+            CLEANER_ENABLE,
+            "log.retention.minutes",
+            "log.retention.hours",
+        ]);
         let of_topics = INTERNAL_TOPICS
             .iter()
             .flat_map(|topic| [Some(topic.factor), topic.min_isr])

@@ -283,7 +283,7 @@ pub(crate) fn other_values(file: NextFile<'_, '_>, is_critical: bool) -> Vec<Fla
     };
     broker_settings(file.view)
         .iter()
-        .filter(|it| is_due && it.setting.is_critical == is_critical)
+        .filter(|it| is_due && it.setting.is_critical == is_critical && !it.is_renamed)
         .filter_map(judge)
         .collect()
 }

@@ -314,7 +314,7 @@ fn would_be_lost(file: NextFile<'_, '_>, broker: &BrokerSetting<'_>) -> bool {
     let is_default = default.is_some() && broker.values.contains_key(&default);
     let has_former_name = setting.former_name.is_some_and(|name| file.settings.has(name));
     let blocks_next_gate = file.is_provisioning() && !is_migrated(file.view).is_proven();
-    (setting.is_critical || blocks_next_gate) && !is_default && !has_former_name
+    (setting.is_critical || blocks_next_gate) && !is_default && !has_former_name && !broker.is_renamed
 }
 
 /// A KRaft broker opens its listeners before it loads its dynamic settings.

@@ -73,7 +73,7 @@ pub(crate) fn differences<'v>(view: &'v ClusterView<'_>, controller: Subject) ->
         differs.then_some(Difference {
             broker,
             value,
-            is_missing,
+            is_missing: is_missing && !broker.is_renamed,
         })
     };
     Ok(broker_settings(view).iter().filter_map(difference).collect())
@@ -85,7 +85,7 @@ pub(crate) struct Difference<'v> {
     pub(crate) broker: &'v BrokerSetting<'v>,
     /// `None` if Kafka hides the value.
     pub(crate) value: Option<&'v str>,
-    /// Whether Kafka's default applies to the controller.
+    /// Whether Kafka's default applies to the controller, although the brokers have this very setting.
     pub(crate) is_missing: bool,
 }
 
@@ -116,7 +116,15 @@ fn collect_broker_settings<'a>(view: &ClusterView<'a>) -> Vec<BrokerSetting<'a>>
     };
     let of_brokers = |setting: &'static ControllerSetting| {
         let is_set = configs().any(|(_, configs)| setting.is_set(configs) == Some(true));
-        if !is_set || setting.name == ALLOW_EVERYONE && file_denies_everyone(view) {
+        if !is_set {
+            let raised = configs().filter_map(|(id, configs)| Some((setting.raised_value(configs)?, id)));
+            return raised.max().map(|((_, value), id)| BrokerSetting {
+                setting,
+                values: [(Some(value), vec![Subject::Broker(id)])].into(),
+                is_renamed: true,
+            });
+        }
+        if setting.name == ALLOW_EVERYONE && file_denies_everyone(view) {
             return None;
         }
         let mut values: BTreeMap<Option<&str>, Vec<Subject>> = BTreeMap::new();
@@ -126,7 +134,11 @@ fn collect_broker_settings<'a>(view: &ClusterView<'a>) -> Vec<BrokerSetting<'a>>
                 .or_default()
                 .push(Subject::Broker(id));
         }
-        Some(BrokerSetting { setting, values })
+        Some(BrokerSetting {
+            setting,
+            values,
+            is_renamed: false,
+        })
     };
     CONTROLLER_SETTINGS.iter().filter_map(of_brokers).collect()
 }

@@ -366,6 +366,24 @@ fn new_controllers_have_the_settings_that_they_take_over() {
 }
 
 #[test]
+fn new_controllers_get_a_session_timeout_that_somebody_has_raised() {
+    const NAME: &str = "broker.session.timeout.ms";
+    for (timeouts, expected) in [(["6000", "18000"], None), (["120000", "30000"], Some("120000"))] {
+        let with_timeout = |(id, timeout)| {
+            let settings = [("zookeeper.session.timeout.ms", Some(timeout), STATIC_BROKER_CONFIG)];
+            reporting(broker(id, ON_ZOOKEEPER, false), &settings)
+        };
+        let mut nodes = Vec::from_iter((1..).zip(timeouts).map(with_timeout));
+        let snapshot = snapshot(&[], &[], [probe(nodes.clone(), [])]);
+        let new = new_controller(&ClusterView::new(&snapshot, &snapshot.probes[0]), None, &[]);
+        assert_eq!(new.set.get(NAME).and_then(Option::as_deref), expected);
+        // A controller without the line closes no gate.
+        nodes.push(reporting(leader(3001, &[]), &[(NAME, Some("9000"), DEFAULT_CONFIG)]));
+        assert!(change(nodes, add_settings, Subject::Controller(3001)).is_empty());
+    }
+}
+
+#[test]
 fn a_controller_gets_only_the_settings_that_it_lacks() {
     let own: &[Reported<'_>] = &[
         ("default.replication.factor", Some("1"), DEFAULT_CONFIG),
