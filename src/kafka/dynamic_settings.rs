@@ -9,9 +9,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::kafka::server_properties::settings::without_listener;
 
+pub const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
+
 /// Unlike brokers, a controller doesn't remove blanks from these values. It fails on the first one, and reads the
 /// second one as false (`getTopicEffectiveMinIsr` and `uncleanLeaderElectionEnabledForTopic` of Kafka 3.9).
-pub const READ_WITH_BLANKS: [&str; 2] = ["min.insync.replicas", "unclean.leader.election.enable"];
+pub const READ_WITH_BLANKS: [&str; 2] = ["min.insync.replicas", UNCLEAN_ELECTIONS];
 
 pub const CLEANER_THREADS: &str = "log.cleaner.threads";
 /// Without a cleaner, Kafka doesn't validate [`CLEANER_THREADS`].
@@ -39,6 +41,41 @@ pub const LISTENERS: [&str; 3] = ["listeners", "advertised.listeners", "listener
 /// A broker that drops these deletes records.
 pub const RETENTION: [&str; 3] = ["log.retention.ms", "log.retention.bytes", "log.cleanup.policy"];
 
+/// A change of one of these makes the broker compute the defaults of its topics again (`ServerTopicConfigSynonyms`, up to
+/// Kafka 3.8). So does a setting that begins with `compression.`.
+const OF_LOGS: [&str; 26] = [
+    "log.cleaner.delete.retention.ms",
+    "log.cleaner.max.compaction.lag.ms",
+    "log.cleaner.min.cleanable.ratio",
+    "log.cleaner.min.compaction.lag.ms",
+    "log.cleanup.policy",
+    "log.flush.interval.messages",
+    "log.flush.interval.ms",
+    "log.index.interval.bytes",
+    "log.index.size.max.bytes",
+    "log.local.retention.bytes",
+    "log.local.retention.ms",
+    "log.message.downconversion.enable",
+    "log.message.timestamp.after.max.ms",
+    "log.message.timestamp.before.max.ms",
+    "log.message.timestamp.difference.max.ms",
+    "log.message.timestamp.type",
+    "log.preallocate",
+    "log.retention.bytes",
+    "log.retention.ms",
+    "log.roll.jitter.ms",
+    "log.roll.ms",
+    "log.segment.bytes",
+    "log.segment.delete.delay.ms",
+    "message.max.bytes",
+    "min.insync.replicas",
+    "unclean.leader.election.enable",
+];
+
+pub(crate) fn is_of_logs(name: &str) -> bool {
+    OF_LOGS.contains(&name) || name.starts_with("compression.")
+}
+
 /// A dynamic setting, read from the synonyms in `DescribeConfigs`. Secrets are left out, because Kafka hides their
 /// values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +90,9 @@ pub struct DynamicSetting {
     pub cluster_default: Option<String>,
     /// The value in the file with which the broker started, or else Kafka's default.
     pub at_start: Option<String>,
+    /// The value of the line with this very name. `at_start` can be from a synonym with another unit. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_file: Option<String>,
 }
 
 impl DynamicSetting {
@@ -121,7 +161,7 @@ mod tests {
             value: value.to_string(),
             cluster_default: cluster_default.map(|value| value.to_string()),
             at_start: Some(at_start.to_string()),
-            applied: None,
+            ..DynamicSetting::default()
         };
         setting.threads_for_file()
     }

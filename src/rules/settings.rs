@@ -7,5 +7,6 @@ pub mod dynamic;
 pub mod kraft_mode;
 pub(crate) mod protections;
 pub mod reported;
+pub mod retention;
 pub(crate) mod strictness;
 pub mod zookeeper_mode;

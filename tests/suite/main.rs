@@ -82,6 +82,7 @@ mod verdicts {
         mod every_setting;
         mod former_values;
         mod next_file;
+        mod retention;
         mod scale;
         mod zookeeper;
     }

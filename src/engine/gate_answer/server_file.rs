@@ -16,6 +16,7 @@ use crate::rules::server_file::{
     NextFile, access, disks, host, image_format, images, logins, restart_command, super_users,
 };
 use crate::rules::settings::dynamic::add_lines;
+use crate::rules::settings::retention::add_retention;
 
 /// Evaluates the checks of the file, group by group, until a failure hides the rest. Empty if the question has no file.
 pub(crate) fn check_file(view: &ClusterView<'_>) -> Vec<CheckResult> {
@@ -93,6 +94,7 @@ pub(crate) fn edits_of_file(query: &GateQuery<'_>) -> Vec<Edit> {
     let mut change = query.change_of(file.node);
     if file.settings.mode().is_kraft() && query.view().proposal.mode.is_none() {
         change.set.extend(add_lines(query.view(), file.node).set);
+        change.set.extend(add_retention(query.view(), file.node).set);
     }
     change.set.extend(image_format::settings(file));
     if disks::relies_on_image(file) && !change.set.contains_key(LOG_DIRS) {

@@ -238,6 +238,10 @@ impl Property<'_> {
             applied: self.value.map(ToOwned::to_owned),
             cluster_default: for_cluster.map(ToOwned::to_owned),
             at_start: in_file.or(default).map(ToOwned::to_owned),
+            in_file: self
+                .own_line
+                .as_ref()
+                .and_then(|OwnLine(value)| value.map(ToOwned::to_owned)),
         })
     }
 }

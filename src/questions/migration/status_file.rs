@@ -17,6 +17,7 @@ use crate::rules::replicas::stray_records::NO_REPLACED_PARTITION;
 use crate::rules::restarts::start::FORMER_SESSION_ENDED;
 use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::server_file::{NextFile, disks};
+use crate::rules::settings::retention::RETENTION_APPLIED;
 use crate::rules::topics::reported::brokers_without_replicas;
 
 /// The results of the checks of a node's properties file. Empty without `--server-properties`.
@@ -37,8 +38,11 @@ impl FileDiagnosis {
         let doubts = describe_failures(first_start.as_ref().unwrap_or(&results));
         results.extend(file.map(|file| evaluate_subject(&NO_REPLACED_PARTITION, view, file.node)));
         results.extend(file.and_then(|file| unreported_transition(file.node, case)));
-        let session = file.map(|file| evaluate_subject(&FORMER_SESSION_ENDED, view, file.node));
-        results.extend(session.filter(CheckResult::has_failed));
+        if let Some(stopped) = file.filter(|file| !file.trial.is_running) {
+            let of_start =
+                [&RETENTION_APPLIED, &FORMER_SESSION_ENDED].map(|it| evaluate_subject(it, view, stopped.node));
+            results.extend(of_start.into_iter().filter(CheckResult::has_failed));
+        }
         if file.is_some_and(|file| file.trial.is_running) {
             // The node is running, so an unknown result only matters for its next start, which a gate checks.
             results

@@ -1,5 +1,5 @@
-//! What the start of a stopped node needs: its process and its session in ZooKeeper have ended, and its disk was read if
-//! other brokers depend on it.
+//! What every start of a node needs. A stopped node's process and its session in ZooKeeper must have ended, and its disk
+//! must have been read if other brokers depend on it.
 
 use crate::facts::retired::is_new_broker;
 use crate::facts::standing::are_lists_kept;
@@ -11,9 +11,11 @@ use crate::rules::replicas::last_copy::held_by;
 use crate::rules::restarts::transition::{LOCK_HOLDER, PROCESS_SETTLED};
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::missing_records::disk_of_stopped_broker;
+use crate::rules::settings::retention::RETENTION_APPLIED;
 
 /// Every gate that starts a node evaluates these checks for it.
 pub(crate) static START_CHECKS: &[Check] = &[
+    RETENTION_APPLIED,
     LAST_REPLICA_ON_DISK,
     PROCESS_SETTLED.when(&HAS_STARTED_WITH_NEXT_FILE),
     PROCESS_ENDED,

@@ -7,6 +7,8 @@ use crate::kafka::server_properties::settings::{
 };
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::listener_names::is_former_control_plane;
+use crate::rules::settings::protections::retention_ms;
+use crate::rules::settings::retention::{MILLISECONDS, OTHER_UNITS};
 
 const MESSAGE_FORMAT: &str = "log.message.format.version";
 
@@ -30,6 +32,7 @@ pub(super) fn has_same_effect(file: NextFile<'_, '_>, before: &Settings, name: &
         PROTOCOL_MAP => used_listeners(after).all(|it| before.protocol(&it) == after.protocol(&it)),
         LOG_DIRS | LOG_DIR => before.log_directories() == after.log_directories(),
         METADATA_DIR => before.metadata_directory() == after.metadata_directory(),
+        _ if name == MILLISECONDS || OTHER_UNITS.contains(&name) => retention_ms(before) == retention_ms(after),
         _ => has_same_value(file, before, name),
     }
 }

@@ -1,6 +1,9 @@
 //! Whether the brokers use the dynamic settings from `kafka-configs.sh`, and still have them after a restart.
 
+use std::collections::BTreeMap;
+
 use crate::facts::node_id;
+use crate::kafka::content::{Item, Value};
 use crate::kafka::dynamic_settings::{CLEANER_ENABLE, CLEANER_THREADS, DynamicSetting};
 use crate::kafka::server_properties::settings::without_listener;
 use crate::rules::documentation;
@@ -76,6 +79,38 @@ fn are_causes_known(view: &ClusterView<'_>) -> bool {
 pub(crate) fn is_kraft_broker(view: &ClusterView<'_>, node: Subject) -> Truth {
     node.id()
         .map_or(Truth::Unknown, |id| view.mode(id).is(BrokerMode::Kraft))
+}
+
+/// What a start of this broker applies. A stopped broker reports nothing, so with its file, the settings for all brokers
+/// stand in, and its own ones if the probe has read the content of KRaft.
+pub(crate) fn dynamic_settings(view: &ClusterView<'_>, node: Subject) -> Vec<DynamicSetting> {
+    if let Ok((configs, _)) = broker_configs(view, node) {
+        return configs.dynamic.clone();
+    }
+    let Some(file) = NextFile::of(view, node).filter(|file| !file.trial.is_running) else {
+        return Vec::new();
+    };
+    let mut of_others = view.brokers().flat_map(|broker| &broker.configs.result);
+    let shared = of_others.next().into_iter().flat_map(|configs| &configs.dynamic);
+    let defaults: BTreeMap<&str, &str> = shared
+        .filter_map(|it| Some((it.name.as_str(), it.cluster_default.as_deref()?)))
+        .collect();
+    let mut values = defaults.clone();
+    let content = view.probe.content.iter().flat_map(|it| &it.kraft.result);
+    for (item, value) in content.flat_map(|it| it.items.0.iter()) {
+        if let (Item::BrokerSetting { broker, name }, Value::Text(value)) = (item, value)
+            && broker.parse() == Ok(file.id())
+        {
+            values.insert(name, value);
+        }
+    }
+    let setting = |(name, value): (&str, &str)| DynamicSetting {
+        name: name.to_owned(),
+        value: value.to_owned(),
+        cluster_default: defaults.get(name).map(|it| (*it).to_owned()),
+        ..DynamicSetting::default()
+    };
+    values.into_iter().map(setting).collect()
 }
 
 /// What the file needs for a start in KRaft mode. Empty if the broker doesn't report its settings.

@@ -15,6 +15,7 @@ use crate::rules::settings::changes::{
 };
 use crate::rules::settings::dynamic::add_lines;
 use crate::rules::settings::reported::dynamic_passwords;
+use crate::rules::settings::retention::{add_retention, replace_units};
 
 /// The changes with which a broker in migration mode moves to KRaft.
 pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
@@ -27,6 +28,8 @@ pub fn move_to_kraft(view: &ClusterView<'_>, broker: Subject) -> ConfigChange {
         change.remove.push(CONTROL_PLANE_LISTENER);
     }
     change.set.extend(add_lines(view, broker).set);
+    replace_units(&mut change, view, broker);
+    change.set.extend(add_retention(view, broker).set);
     let configs = own_configs(view, broker);
     if let Some(configs) = configs.filter(|it| it.source(ADVERTISED_LISTENERS) == Some(DYNAMIC_BROKER_CONFIG)) {
         change.set.insert(

@@ -11,7 +11,7 @@ use std::fmt;
 
 use crate::framework::loss::Loss;
 use crate::kafka::model::DEFAULT_CONFIG;
-use crate::kafka::server_properties::settings::{Mode, Settings, ZOOKEEPER_ACLS, items};
+use crate::kafka::server_properties::settings::{Mode, Settings, TIERED_STORAGE, ZOOKEEPER_ACLS, items};
 use crate::probe::snapshot::Configs;
 
 #[derive(Debug)]
@@ -91,7 +91,7 @@ pub(crate) static PROTECTIONS: [Protection; 18] = [
     .if_it(Weaker::Becomes("CreateTime"))
     .of_topic("message.timestamp.type"),
     records(
-        &[("remote.log.storage.system.enable", 1)],
+        &[(TIERED_STORAGE, 1)],
         "false",
         "clients can't read the records in tiered storage",
     )
@@ -222,11 +222,19 @@ impl Protection {
     }
 }
 
-/// The protections that a node reports with another value than the default of Kafka.
+/// The retention of a broker with these lines, in milliseconds. `None` if only the node can resolve it.
+pub(crate) fn retention_ms(settings: &Settings) -> Option<i64> {
+    let applied = Protection::named("log.retention.ms")?.applied(settings)?;
+    limit((applied.value?, applied.factor))
+}
+
+/// The protections that a node reports with another value than the default of Kafka. It reports `log.retention.ms`
+/// without a value, but with the source of the hours.
 pub(crate) fn protecting_lines(configs: &Configs) -> Settings {
     let names = PROTECTIONS.iter().flat_map(Protection::names);
     let own = names.filter(|name| configs.source(name).is_some_and(|source| source != DEFAULT_CONFIG));
-    Settings::of_values(own.map(|name| (name, configs.value(name))))
+    let lines = own.map(|name| (name, configs.value(name)));
+    Settings::of_values(lines.filter(|(name, value)| value.is_some() || !name.starts_with("log.retention.")))
 }
 
 pub(crate) fn weakenings<'a>(before: &'a Settings, after: &'a Settings) -> impl Iterator<Item = Weakening<'a>> {

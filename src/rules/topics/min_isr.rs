@@ -10,6 +10,7 @@ use crate::rules::commands::{alter, bootstrap_server};
 use crate::rules::manual_steps::CLUSTER_DEFAULTS;
 use crate::rules::prelude::*;
 use crate::rules::settings::reported::{configs, upgrade_responses};
+use crate::rules::settings::retention::for_all_brokers;
 
 pub(crate) const MIN_ISR_OF_FILES: Check = check(Definition {
     id: "min-isr-of-files",
@@ -67,7 +68,7 @@ pub(crate) fn keep_min_isr(view: &ClusterView<'_>, _: Subject) -> Vec<ToolComman
         return Vec::new();
     };
     let command = alter(bootstrap_server(view), "brokers").args(["--entity-default", "--add-config"]);
-    vec![command.arg(format!("{MIN_ISR}={value}"))]
+    vec![command.arg(for_all_brokers(view, MIN_ISR, value))]
 }
 
 /// The value of `min.insync.replicas` now and after the upgrade, for topics without one of their own.

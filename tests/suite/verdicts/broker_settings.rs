@@ -30,6 +30,7 @@ fn set_dynamic(snapshot: &mut Snapshot, id: u16, name: &str, [at_start, value, a
         applied: Some(applied.to_owned()),
         cluster_default: None,
         at_start: Some(at_start.to_owned()),
+        in_file: Some(at_start.to_owned()),
     };
     for node in broker(snapshot, id) {
         node.configs

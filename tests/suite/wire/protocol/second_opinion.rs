@@ -337,6 +337,11 @@ fn dynamic_setting(config: &DescribeConfigsResourceResult) -> Option<DynamicSett
         applied: config.value.as_ref().map(ToString::to_string),
         cluster_default: from(3),
         at_start: from(STATIC_BROKER_CONFIG).or_else(|| from(5)),
+        in_file: config
+            .synonyms
+            .iter()
+            .rfind(|synonym| synonym.source == STATIC_BROKER_CONFIG && synonym.name == config.name)
+            .and_then(|synonym| synonym.value.as_ref().map(ToString::to_string)),
     })
 }
 
