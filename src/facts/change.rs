@@ -10,6 +10,7 @@ use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::values::{BrokerMode, Control, ZkMigrationState};
 use crate::facts::view::ClusterView;
+use crate::facts::zookeeper::znodes;
 use crate::kafka::releases::{Minor, minor};
 use crate::kafka::server_properties::settings::{Mode, PROTOCOL_VERSION};
 use crate::probe::snapshot::log::{MIGRATION, PRE_MIGRATION};
@@ -45,7 +46,10 @@ impl Change {
                 (Self::RaisesProtocol, protocol_rise(id, view).is_some()),
             ],
             Subject::Controller(id) => vec![
-                (Self::BeginsMigration, completes_quorum(id, view)),
+                (
+                    Self::BeginsMigration,
+                    completes_quorum(id, view) || repeats_migration(id, view),
+                ),
                 (Self::RewritesZookeeper, rewrites_zookeeper(id, view)),
                 (Self::Finalizes, finalizes(id, view)),
             ],
@@ -95,6 +99,12 @@ fn completes_quorum(id: NodeId, view: &ClusterView<'_>) -> bool {
         && view.any_responds(NodeKind::Controller)
         && is_controlled_by(view, Control::Broker).is_proven()
         && all_in_mode(view, BrokerMode::Migration).is_proven()
+}
+
+/// The next leader begins an interrupted metadata migration again.
+fn repeats_migration(id: NodeId, view: &ClusterView<'_>) -> bool {
+    let is_interrupted = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.is_migration_interrupted());
+    is_interrupted && view.controller(id).is_err() && view.live_leader().is_err()
 }
 
 fn leaves_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {

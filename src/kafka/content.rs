@@ -11,6 +11,8 @@ use crate::text::names::quoted;
 
 /// The name of a default setting or quota, as in ZooKeeper and in the output of `kafka-configs.sh`.
 pub const DEFAULT_ENTITY: &str = "<default>";
+/// The longest text in a record of the metadata log, in bytes (`MessageDataGenerator.java`).
+pub(crate) const TEXT_MAX: usize = 32_767;
 /// The types of the parts of a quota's entity, with their nouns.
 const ENTITIES: [(&str, &str); 3] = [("user", "user"), ("client-id", "client id"), ("ip", "IP address")];
 
@@ -58,6 +60,8 @@ pub enum Value {
     /// A checksum of the salt of a SCRAM credential. Kafka sends the salt to every client, and its tools choose a new one
     /// whenever a password is set. Since format 14.
     Salt(u32),
+    /// The value has more than [`TEXT_MAX`] bytes, so only ZooKeeper can have it. Since format 15.
+    TooLong,
     Topic {
         /// `None` before Kafka 2.8 (KIP-516).
         id: Option<Arc<str>>,
@@ -197,20 +201,24 @@ impl Item {
     }
 
     /// The value that may be kept for this setting.
-    pub(crate) fn setting_value(&self, text: &str) -> Value {
+    pub fn setting_value(&self, text: &str) -> Value {
+        // ZooKeeper has the password of a broker in encrypted form, with its length (`EncryptingPasswordEncoder.java`).
+        let of_password = text
+            .split(',')
+            .find_map(|it| it.strip_prefix("passwordLength:")?.parse().ok());
         match self {
+            _ if of_password.unwrap_or(text.len()) > TEXT_MAX => Value::TooLong,
             Self::TopicSetting { name, .. } if !has_secret_word(name) => Value::Text(text.into()),
             Self::BrokerSetting { name, .. } if is_public_setting(name) => Value::Text(text.into()),
             _ => Value::Present,
         }
     }
 
-    /// Approximate size in memory, in bytes.
-    pub(crate) fn memory_bytes(&self, value: &Value) -> usize {
-        const OVERHEAD: usize = 200;
-        let names = match self {
-            Self::Topic(name) => name.len(),
-            Self::Acl(acl) => OVERHEAD + acl.resource.len() + acl.principal.len() + acl.host.len(),
+    /// The texts that a user has chosen. An item with fewer than three has empty ones.
+    pub(crate) fn names(&self) -> [&str; 3] {
+        match self {
+            Self::Topic(name) => [name, "", ""],
+            Self::Acl(acl) => [&acl.resource, &acl.principal, &acl.host],
             Self::TopicSetting { topic: of, name }
             | Self::BrokerSetting { broker: of, name }
             | Self::ClientQuota { entity: of, name }
@@ -219,11 +227,18 @@ impl Item {
                 user: of,
                 mechanism: name,
             }
-            | Self::Subscription { subscription: of, name } => of.len() + name.len(),
-        };
+            | Self::Subscription { subscription: of, name } => [of, name, ""],
+        }
+    }
+
+    /// Approximate size in memory, in bytes.
+    pub(crate) fn memory_bytes(&self, value: &Value) -> usize {
+        const OVERHEAD: usize = 200;
+        let of_acl = if matches!(self, Self::Acl(_)) { OVERHEAD } else { 0 };
+        let names = of_acl + self.names().into_iter().map(str::len).sum::<usize>();
         let value = match value {
             Value::Text(text) | Value::Topic { id: Some(text), .. } => text.len(),
-            Value::Present | Value::Salt(_) | Value::Topic { id: None, .. } => 0,
+            Value::Present | Value::Salt(_) | Value::TooLong | Value::Topic { id: None, .. } => 0,
         };
         OVERHEAD + names + value
     }

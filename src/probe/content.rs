@@ -20,7 +20,10 @@ pub(crate) async fn read(
 ) -> Option<Contents> {
     let written = znodes.result.as_ref().ok().and_then(Znodes::written_offset);
     let log = nodes.values().find_map(|node| node.log.result.as_deref().ok());
-    let is_due = context.plan.depth >= Depth::Health && log.is_some_and(|log| is_migration_due(log, nodes));
+    // A controller exits if it can't migrate a value.
+    let may_have_aborted = || znodes.result.as_ref().is_ok_and(Znodes::is_migration_interrupted);
+    let is_due =
+        context.plan.depth >= Depth::Health && log.map_or_else(may_have_aborted, |log| is_migration_due(log, nodes));
     let needed = if is_due
         && matches!(
             context.plan.content,

@@ -75,6 +75,12 @@ impl Znodes {
             .map(|znode| znode.id)
     }
 
+    /// Whether the KRaft controllers have taken `/controller`, but haven't finished the metadata migration.
+    pub(crate) fn is_migration_interrupted(&self) -> bool {
+        let has_taken_over = self.controller.is_some() && self.controlling_broker().is_none();
+        has_taken_over && self.migration.is_some() && self.written_offset().is_none()
+    }
+
     /// The last offset of the metadata log that ZooKeeper has. `None` if it has got nothing from KRaft controllers.
     pub(crate) fn written_offset(&self) -> Option<i64> {
         self.migration?.offset.filter(|offset| *offset >= 0)

@@ -11,6 +11,7 @@ use crate::report::action::Action;
 use crate::rules::prelude::*;
 use crate::rules::protective::protecting;
 use crate::rules::restarts::old_file::{SHOW_OLD_FILE, start_without};
+use crate::rules::restarts::outages::CHOOSE_DIRECTION;
 use crate::rules::restarts::permission::gate_restart;
 
 pub(crate) fn step_by_start(view: &ClusterView<'_>, node: Subject) -> Option<&'static Step> {
@@ -71,15 +72,26 @@ pub(crate) fn ask_with_old_file(node: Subject, evaluator: &Evaluator<'_>) -> Opt
 /// Replaces each start that would take a step that isn't safe.
 pub(crate) fn with_safe_starts(actions: Vec<Action>, evaluator: &Evaluator<'_>) -> Vec<Action> {
     let replace = |action: Action| match action.kind {
-        RemedyKind::Start => repairs_before(&action, evaluator).unwrap_or_else(|| with_old_files(action, evaluator)),
+        RemedyKind::Start => {
+            repairs_before(&action.nodes, evaluator).unwrap_or_else(|| with_old_files(action, evaluator))
+        }
+        // One of the two directions is the start of the controllers.
+        _ if action.id == CHOOSE_DIRECTION.id => {
+            let controllers = Controllers.resolve(&evaluator.view);
+            [
+                repairs_before(&controllers, evaluator).unwrap_or_default(),
+                vec![action],
+            ]
+            .concat()
+        }
         _ => vec![action],
     };
     actions.into_iter().flat_map(replace).collect()
 }
 
 /// The brokers work without the controllers until the metadata migration, so these can wait for the repairs.
-fn repairs_before(start: &Action, evaluator: &Evaluator<'_>) -> Option<Vec<Action>> {
-    let controller = start.nodes.iter().find(|node| matches!(node, Subject::Controller(_)))?;
+fn repairs_before(starting: &[Subject], evaluator: &Evaluator<'_>) -> Option<Vec<Action>> {
+    let controller = starting.iter().find(|node| matches!(node, Subject::Controller(_)))?;
     let repairs = merge_remedies(obstacles_of(*controller, evaluator).iter(), &evaluator.view);
     (!repairs.is_empty()).then_some(repairs)
 }

@@ -2,13 +2,18 @@
 
 use std::fmt;
 
-use crate::kafka::content::DEFAULT_ENTITY;
+use crate::kafka::content::{DEFAULT_ENTITY, TEXT_MAX};
 use crate::kafka::dynamic_settings::READ_WITH_BLANKS;
 use crate::probe::snapshot::content::{Item, Kind, Value};
 use crate::rules::commands::{alter, bootstrap_server};
 use crate::rules::content::zookeeper_content;
 use crate::rules::documentation;
 use crate::rules::prelude::*;
+use crate::rules::settings::retention::for_all_brokers;
+use crate::text::names::quoted;
+
+/// How many characters of a name that is too long a message has.
+const NAME_SHOWN: usize = 60;
 
 pub(crate) const NO_PADDED_VALUE: Check = check(Definition {
     id: "no-padded-value",
@@ -46,13 +51,14 @@ pub(crate) const ZNODES_CAN_MIGRATE: Check = check(Definition {
     passed: "Kafka can migrate all ACLs, quotas and settings",
     failed: "ZooKeeper has entries that stop the metadata migration[: {value}]{examples}",
     unknown: "can't tell whether Kafka can migrate all ACLs, quotas and settings",
-    because: "The metadata migration fails on an ACL whose principal has no type, on a quota that isn't a \
-        number, and on settings of a broker whose name isn't an id. Brokers can run with such entries.",
-    source: "ZkConfigMigrationClient.scala: iterateClientQuotas; ZkMigrationClient.scala: migrateBrokerConfigs",
+    because: "A record of KRaft has no room for a name or a value above 32,767 bytes, a principal without a type, a \
+        quota that isn't a number, or a broker whose name isn't an id. Brokers can run with such entries, but the \
+        controller aborts the metadata migration, and exits.",
+    source: "ZkConfigMigrationClient.scala: iterateClientQuotas; ZkMigrationClient.scala: migrateBrokerConfigs; KAFKA-18908",
     manual_steps: &[RAW_QUOTAS],
     remedy: Remedy::new(
         "remove-foreign-entries",
-        "Remove these entries from their znodes with zookeeper-shell.sh, because Kafka's tools refuse them. Quotas \
+        "Remove these entries from their znodes with zookeeper-shell.sh, because Kafka's tools can refuse them. Quotas \
          and settings are under /config. Save the data of each znode first, and keep its other entries.",
     ),
 })
@@ -102,11 +108,8 @@ const PADDED_VALUES: Signal<u64> = signal("number of values with blanks", |view,
 
 const FOREIGN_ENTRIES: Signal<u64> = signal("number of entries that Kafka can't migrate", |view, _| {
     let (items, evidence) = stored(view)?;
-    let foreign = items.iter().filter(|(item, value)| is_foreign(item, value));
-    Ok(Measurement::count(
-        &foreign.map(|(item, _)| describe(item)).collect::<Vec<_>>(),
-        evidence,
-    ))
+    let foreign: Vec<String> = items.iter().filter_map(|(item, value)| obstacle(item, value)).collect();
+    Ok(Measurement::count(&foreign, evidence))
 });
 
 /// Only a lost response counts here. `zookeeper-was-read` reports a ZooKeeper that this host can't read.
@@ -120,13 +123,24 @@ fn stored<'a>(view: &ClusterView<'a>) -> Known<(&'a [(Item, Value)], Evidence)> 
     }
 }
 
-fn is_foreign(item: &Item, value: &Value) -> bool {
-    match item {
+/// Describes an item that no record of KRaft can hold.
+fn obstacle(item: &Item, value: &Value) -> Option<String> {
+    if let Some(name) = item.names().into_iter().find(|name| name.len() > TEXT_MAX) {
+        let (noun, _) = item.kind().nouns();
+        let beginning: String = name.chars().take(NAME_SHOWN).collect();
+        return Some(format!(
+            "the {noun} whose name begins with {} and has over {TEXT_MAX} bytes",
+            quoted(&beginning)
+        ));
+    }
+    let is_foreign = match item {
+        _ if *value == Value::TooLong => return Some(format!("{item} with over {TEXT_MAX} bytes")),
         Item::ClientQuota { .. } | Item::UserQuota { .. } => *value == Value::Present,
         Item::BrokerSetting { broker, .. } => **broker != *DEFAULT_ENTITY && broker.parse::<NodeId>().is_err(),
         Item::Acl(acl) => !acl.has_principal_type(),
         _ => false,
-    }
+    };
+    is_foreign.then(|| describe(item))
 }
 
 /// The znode of an ACL isn't obvious from its resource.
@@ -181,11 +195,17 @@ impl fmt::Display for Padded<'_> {
 
 fn set_again(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     let command = |Padded { topic, name, trimmed }| {
-        let entity = match topic {
-            Some(topic) => alter(bootstrap_server(view), "topics").arg(format!("--entity-name={topic}")),
-            None => alter(bootstrap_server(view), "brokers").arg("--entity-default"),
+        let (entity, setting) = match topic {
+            Some(topic) => (
+                alter(bootstrap_server(view), "topics").arg(format!("--entity-name={topic}")),
+                format!("{name}={trimmed}"),
+            ),
+            None => (
+                alter(bootstrap_server(view), "brokers").arg("--entity-default"),
+                for_all_brokers(view, name, trimmed),
+            ),
         };
-        entity.arg("--add-config").arg(format!("{name}={trimmed}"))
+        entity.arg("--add-config").arg(setting)
     };
     stored(view)
         .into_iter()

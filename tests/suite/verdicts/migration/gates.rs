@@ -7,7 +7,7 @@ use kraft_check::kafka::ErrorKind;
 use kraft_check::kafka::model::DEFAULT_CONFIG;
 use kraft_check::kafka::model::topics::PartitionDirectory;
 use kraft_check::kafka::server_properties::settings::STANDARD_AUTHORIZER;
-use kraft_check::probe::snapshot::content::{Contents, Item, Items, Value, ZookeeperContent};
+use kraft_check::probe::snapshot::content::{Contents, Item, Items, ZookeeperContent};
 use kraft_check::probe::snapshot::{
     ApiVersions, ControllerRegistration, Error, Expected, Gauge, MigrationZnode, MinIsr, Node, NodeId, NodeKind,
     Placement, Response, Snapshot, Topics, Waiver,
@@ -101,7 +101,7 @@ pub(crate) fn limit_node(node: &mut Node, highest: &[(i16, i16)]) {
 
 pub(crate) fn store_in_zookeeper(snapshot: &mut Snapshot, item: &Item, value: &str) {
     for probe in &mut snapshot.probes {
-        let items = Items(vec![(item.clone(), Value::Text(value.into()))].into());
+        let items = Items(vec![(item.clone(), item.setting_value(value))].into());
         let result = Ok(ZookeeperContent {
             items,
             ..ZookeeperContent::default()

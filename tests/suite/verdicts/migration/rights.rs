@@ -94,6 +94,44 @@ async fn acl_without_a_type_closes_the_metadata_migration() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn text_that_no_record_of_kraft_can_hold_closes_the_metadata_migration() {
+    let [longest, too_long] = [32_767, 32_768].map(|bytes| "x".repeat(bytes));
+    let of_topic = Item::TopicSetting {
+        topic: "orders".into(),
+        name: "leader.replication.throttled.replicas".into(),
+    };
+    let of_broker = Item::BrokerSetting {
+        broker: "1".into(),
+        name: "ssl.truststore.certificates".into(),
+    };
+    let user = Item::ScramUser {
+        user: too_long.as_str().into(),
+        mechanism: "SCRAM-SHA-256".into(),
+    };
+    let encrypted = format!("encryptedPassword:{too_long},passwordLength:24000");
+    for (item, value, named) in [
+        (&of_topic, &longest, None),
+        (&of_topic, &too_long, Some("throttled.replicas of topic orders")),
+        (&of_broker, &too_long, Some("ssl.truststore.certificates of broker 1")),
+        (&of_broker, &encrypted, None),
+        (&user, &longest, Some("SCRAM user whose name begins with xxx")),
+    ] {
+        let mut snapshot = snapshot("quorum-up").await;
+        store_in_zookeeper(&mut snapshot, item, value);
+        let report = gate(STAGES[1], None, &snapshot);
+        assert_eq!(
+            closing_checks(&report),
+            Vec::from_iter(named.and(Some("znodes-can-migrate")))
+        );
+        assert!(
+            report.summary.to_string().contains(named.unwrap_or_default()),
+            "{}",
+            report.summary
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn file_of_a_broker_shows_that_a_hidden_value_is_the_default() {
     const NAME: &str = "allow.everyone.if.no.acl.found";
     for allows_everyone in [false, true] {
