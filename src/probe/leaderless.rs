@@ -56,7 +56,7 @@ pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     store_updates(context, nodes, tasks).await;
 }
 
-fn leaderless(node: &Node) -> impl Iterator<Item = &Partition> {
+pub(super) fn leaderless(node: &Node) -> impl Iterator<Item = &Partition> {
     let degraded = node.topics.result.iter().flat_map(|topics| topics.degraded.iter());
     degraded.filter(|partition| partition.leader < 0 && !partition.replicas.is_empty())
 }

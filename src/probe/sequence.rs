@@ -85,6 +85,7 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
         context.pool.history.note_state_read();
         configs.read_min_isr(&mut nodes).await;
         configs.read_throttled_replicas(&mut nodes).await;
+        configs.read_unclean_elections(&mut nodes).await;
         ids = Box::pin(topic_ids::read(context, &nodes, target.as_ref(), &zookeeper)).await;
     }
     if let Some(id) = plan.leaving {

@@ -286,6 +286,10 @@ pub struct Node {
     /// Requested from one broker like `min_isr`, if a broker has a throttle and no partition is being reassigned.
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub throttled_replicas: Response<Vec<TopicSetting>>,
+    /// Requested from one broker at health depth, for the topics with a partition that has no leader and several replicas. Since
+    /// format 15.
+    #[serde(default, skip_serializing_if = "Response::was_skipped")]
+    pub unclean_elections: Response<Vec<TopicSetting>>,
     /// Requested from one broker, for [`crate::probe::Plan::leaving`].
     #[serde(default, skip_serializing_if = "Response::was_skipped")]
     pub leaving: Response<LeavingBroker>,

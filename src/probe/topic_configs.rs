@@ -10,8 +10,10 @@ use kafka_protocol::messages::DescribeConfigsRequest;
 use tokio::time::Instant;
 
 use crate::kafka::connection::Connection;
+use crate::kafka::dynamic_settings::UNCLEAN_ELECTIONS;
 use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
 use crate::probe::history::REUSE_FACTOR;
+use crate::probe::leaderless::leaderless;
 use crate::probe::pool::ProbeContext;
 use crate::probe::reassignments::has_reassignment;
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, Node, Response, Role, TopicSetting, Topics, Znodes};
@@ -170,6 +172,21 @@ impl TopicConfigs<'_> {
         };
         if let Some(node) = nodes.values_mut().find(|node| node.topics.result.is_ok()) {
             node.throttled_replicas = stopwatch.finish(0, result);
+        }
+    }
+
+    /// A cluster in which every partition has a leader gets no request.
+    pub(crate) async fn read_unclean_elections(&self, nodes: &mut Nodes) {
+        let without_leader = nodes.values().flat_map(leaderless).filter(|it| it.replicas.len() > 1);
+        let topics: BTreeSet<&Arc<str>> = without_leader.map(|partition| &partition.topic).collect();
+        if topics.is_empty() {
+            return;
+        }
+        let topics: Vec<Arc<str>> = topics.into_iter().cloned().collect();
+        let stopwatch = Stopwatch::start();
+        let result = self.settings(nodes, &topics, &[UNCLEAN_ELECTIONS]).await;
+        if let Some(node) = nodes.values_mut().find(|node| node.topics.result.is_ok()) {
+            node.unclean_elections = stopwatch.finish(0, result);
         }
     }
 

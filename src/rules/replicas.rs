@@ -6,6 +6,7 @@ pub mod in_sync;
 pub mod last_copy;
 pub mod leaders;
 pub(crate) mod lost_disk;
+pub(crate) mod outdated;
 pub mod placement;
 pub mod reassignments;
 pub mod rescue;

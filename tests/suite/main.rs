@@ -134,6 +134,7 @@ mod verdicts {
         mod lost_disks;
         mod on_host;
         mod one_node;
+        mod outdated_replicas;
         mod reruns;
         mod several_nodes;
         pub(crate) mod step_by_start;

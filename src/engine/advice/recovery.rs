@@ -23,6 +23,7 @@ use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
 use crate::rules::migration::remedies::GIVE_UP_CONTROLLERS;
 use crate::rules::quorum::metadata_log::METADATA_EXISTS;
 use crate::rules::replicas::lost_disk::{need_their_disks, without_controllers};
+use crate::rules::replicas::outdated::{FORBID_UNCLEAN_ELECTIONS, first_to_start, outdated_brokers, start_later};
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::restarts::outages::{
     CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, FINISH_REMOVAL,
@@ -99,9 +100,13 @@ fn await_processes(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action
 fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     let mut down = outages.to_vec();
     down.retain(|outage| outage.life != Life::StartsOrStops);
-    let roles: Vec<Subject> = down.iter().filter_map(|outage| outage.node).collect();
+    let outdated = outdated_brokers(view);
+    let nodes = down.iter().filter_map(|outage| outage.node);
+    let (later, roles): (Vec<_>, Vec<_>) =
+        nodes.partition(|it| matches!(it, Subject::Broker(id) if outdated.contains(id)));
     if roles.is_empty() {
-        return None;
+        let wait_for_each_other = !later.is_empty() && first_to_start(view).is_empty();
+        return wait_for_each_other.then(|| for_outages(Action::new(&FORBID_UNCLEAN_ELECTIONS, &[], view), &down));
     }
     let have_hung = down.iter().all(|outage| outage.life == Life::Hangs);
     let mut action = Action::new(start_remedy(&roles, have_hung, view), &roles, view);
@@ -119,6 +124,7 @@ fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
             .cautions
             .extend(roles.iter().any(|node| lacks_witness(view, *node)).then(check_firewall));
     }
+    action.cautions.extend((!later.is_empty()).then(|| start_later(later)));
     if !have_hung && need_their_disks(&action.nodes, view) {
         action.when = Some(When::DiskIntact);
     }

@@ -14,6 +14,7 @@ use crate::rules::brokers::controller_lists::CONTROLLER_LIST_NOT_CHECKED;
 use crate::rules::documentation;
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, TOPIC_REPLICAS, TOPICS};
 use crate::rules::prelude::*;
+use crate::rules::replicas::outdated::ORDER_OF_STARTS_UNKNOWN;
 use crate::rules::restarts::stopping;
 use crate::rules::security::certificates::CERTIFICATE_NOT_CHECKED;
 use crate::rules::settings::reported::configs;
@@ -234,7 +235,8 @@ pub const MIN_ISR_ARRIVED: Signal<bool> = signal("min.insync.replicas of the top
 });
 
 /// What every open gate warns about if it stops a node.
-pub(crate) static STOP_NOTICES: [&Notice; 4] = [
+pub(crate) static STOP_NOTICES: [&Notice; 5] = [
+    &ORDER_OF_STARTS_UNKNOWN,
     &TOPICS_UNAVAILABLE,
     &NO_CONTROLLED_SHUTDOWN,
     &CERTIFICATE_NOT_CHECKED,

@@ -8,6 +8,7 @@ use crate::facts::zookeeper::znodes;
 use crate::rules::manual_steps::{TOPICS, ZOOKEEPER_BROKERS};
 use crate::rules::prelude::*;
 use crate::rules::replicas::last_copy::held_by;
+use crate::rules::replicas::outdated::NO_OUTDATED_LEADER;
 use crate::rules::restarts::transition::{LOCK_HOLDER, PROCESS_SETTLED};
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::missing_records::disk_of_stopped_broker;
@@ -16,6 +17,7 @@ use crate::rules::settings::retention::RETENTION_APPLIED;
 /// Every gate that starts a node evaluates these checks for it.
 pub(crate) static START_CHECKS: &[Check] = &[
     RETENTION_APPLIED,
+    NO_OUTDATED_LEADER,
     LAST_REPLICA_ON_DISK,
     PROCESS_SETTLED.when(&HAS_STARTED_WITH_NEXT_FILE),
     PROCESS_ENDED,

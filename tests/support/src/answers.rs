@@ -82,6 +82,7 @@ fn node(kind: NodeKind, given: Option<NodeId>, port: u16, keys: &[i16], flag: bo
         upgrade: None,
         old_members: Response::default(),
         throttled_replicas: Response::default(),
+        unclean_elections: Response::default(),
         leaving: Response::default(),
     }
 }

@@ -38,7 +38,7 @@ const UNCOPIED: &str = "orders-0";
 type Ask<'a> = &'a dyn Fn(&Snapshot) -> Report;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Disk {
+pub(super) enum Disk {
     Whole,
     Empty,
     /// Empty, but with a `meta.properties`.
@@ -49,7 +49,7 @@ enum Disk {
 }
 
 #[derive(Clone)]
-struct World {
+pub(super) struct World {
     /// The files of the nodes are those of this cluster.
     healthy: Cluster,
     cluster: Cluster,
@@ -155,7 +155,7 @@ impl World {
         snapshot
     }
 
-    async fn with_own_file(&self, id: NodeId) -> Snapshot {
+    pub(super) async fn with_own_file(&self, id: NodeId) -> Snapshot {
         self.on_host(&observe(&self.cluster).await, id, &self.healthy)
     }
 
@@ -307,7 +307,7 @@ fn has_leaders(cluster: &Cluster) -> bool {
 }
 
 /// Only broker 2 has the latest records of `orders-0`, and comes back with this disk. Broker 1 has an older copy.
-fn after_double_failure(phase: &str, disk: Disk) -> World {
+pub(super) fn after_double_failure(phase: &str, disk: Disk) -> World {
     let mut cluster = in_phase(phase);
     for partition in Arc::make_mut(&mut cluster.topics)
         .iter_mut()
@@ -325,18 +325,18 @@ fn after_double_failure(phase: &str, disk: Disk) -> World {
     world
 }
 
-fn after_single_failure(phase: &str, id: NodeId, disk: Disk) -> World {
+pub(super) fn after_single_failure(phase: &str, id: NodeId, disk: Disk) -> World {
     let mut world = World::new(in_phase(phase));
     world.stop(id, disk);
     world.settle();
     world
 }
 
-fn action_ids(report: &Report) -> Vec<&'static str> {
+pub(super) fn action_ids(report: &Report) -> Vec<&'static str> {
     report.actions.iter().map(|action| action.id).collect()
 }
 
-fn text(report: &Report) -> String {
+pub(super) fn text(report: &Report) -> String {
     render(report, Format::Human, Style::default(), &[])
 }
 
