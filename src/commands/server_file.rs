@@ -28,7 +28,7 @@ use crate::probe::trial::{Present, ServiceHints, Surroundings, node_id, restart}
 use crate::probe::zookeeper::ConnectString;
 use crate::probe::{ContentPlan, Plan};
 use crate::report::{Report, exit};
-use crate::rules::topics::reported::{leads_alone, reported_topics};
+use crate::rules::topics::reported::{leads_alone, reported_topics, supplied_topics};
 
 pub(super) const FILES_OF_NODE: &str = "the files and directories of the node";
 
@@ -209,6 +209,7 @@ impl ServerFile {
                 .0
                 .first()
                 .map_or(&[], |(_, topics)| topics.degraded.as_slice()),
+            supplied_topics: supplied_topics(&view, self.id),
             cluster_id: required_cluster_id(&view),
         }
     }

@@ -134,7 +134,7 @@ async fn compare(
     })
 }
 
-async fn read_topics(context: &ProbeContext, broker: &Node) -> Result<Vec<IdentifiedTopic>, Error> {
+pub(super) async fn read_topics(context: &ProbeContext, broker: &Node) -> Result<Vec<IdentifiedTopic>, Error> {
     context
         .with_connection(broker, async |connection| connection.identified_topics().await)
         .await?

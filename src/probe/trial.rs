@@ -2,6 +2,7 @@
 
 mod checkpoints;
 mod connections;
+mod damage;
 mod disks;
 mod host;
 mod jvm;
@@ -11,11 +12,13 @@ mod own_file;
 mod partitions;
 mod process;
 pub mod restart;
+mod segments;
 mod service;
 mod user;
 mod users;
 mod zookeeper_login;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tokio::time::{Instant, timeout_at};
@@ -53,6 +56,8 @@ pub struct Surroundings<'a> {
     /// The topics, sorted by name. Empty unless the probe has compared their ids.
     pub topics: &'a [IdentifiedTopic],
     pub degraded: &'a [Partition],
+    /// The topics of which the broker has no in-sync replica, and could copy each of its replicas from a running broker.
+    pub supplied_topics: BTreeSet<&'a str>,
     /// The addresses of the node, from the cluster or from the command line.
     pub addresses: Vec<&'a Endpoint>,
     /// Whether the cluster has lost the node. Its process can still hang.
@@ -70,6 +75,7 @@ impl Surroundings<'_> {
 
 /// How the node runs now.
 pub struct Present {
+    context: ProbeContext,
     /// The settings that the node reports, or those of another broker if the node doesn't respond.
     reported: Response<Vec<ReportedSetting>>,
     directories: Vec<Directory>,
@@ -119,6 +125,7 @@ impl Present {
             _ => None,
         };
         Self {
+            context,
             reported,
             directories,
             own_login: pool.network.security(NodeKind::Controller).clone(),

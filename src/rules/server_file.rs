@@ -6,6 +6,7 @@ pub mod cluster;
 pub(crate) mod comparison;
 mod consequences;
 mod control;
+pub(crate) mod damage;
 pub mod delivery;
 pub mod differences;
 pub mod disks;

@@ -129,6 +129,7 @@ mod verdicts {
     mod partial_views;
     mod restart {
         mod connections;
+        mod damaged_disks;
         mod first_step;
         mod lone_leaders;
         mod lost_disks;

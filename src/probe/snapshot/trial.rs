@@ -1,6 +1,7 @@
 //! What was found out about the next `server.properties` of one node. It contains no secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -148,6 +149,9 @@ pub struct Host {
     /// For a broker without a process: the partitions that had records at its stop, and have none now. Since format 14.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub lost_partitions: BTreeSet<String>,
+    /// Since format 15.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub damaged: Vec<DamagedPath>,
     /// The last state of the migration in the metadata log of a stopped node, if it can matter. Since format 15.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub migration_state: Option<i8>,
@@ -291,6 +295,55 @@ pub struct ForeignReplica {
     pub id_of_topic: String,
 }
 
+/// The directory of a log, or a small file, that Kafka wouldn't load as the node has left it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DamagedPath {
+    pub path: String,
+    pub damage: Damage,
+    /// The id that the brokers return in `Metadata`. `None` unless the path is a partition of a topic that they list.
+    pub topic_id: Option<String>,
+    /// Whether the brokers list the topic, but no such replica on this broker.
+    pub is_unassigned: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Damage {
+    /// The log ends below an offset that the node had flushed.
+    Shortened,
+    /// The log only lacks records above that offset, as after a power failure.
+    UnflushedTail,
+    /// A segment is missing or empty.
+    Gap,
+    /// The directory has records, but no `partition.metadata`.
+    MissingId,
+    /// Kafka can't parse its `partition.metadata`.
+    MalformedId,
+    /// Kafka can't parse this file, but would write it again.
+    Malformed,
+    /// Another log directory has the same partition.
+    Duplicate,
+    /// The user of kraft-check can't read it.
+    NotRead,
+}
+
+impl DamagedPath {
+    pub fn new(path: &Path, damage: Damage) -> Self {
+        Self {
+            path: path.display().to_string(),
+            damage,
+            topic_id: None,
+            is_unassigned: false,
+        }
+    }
+
+    /// The last part of the path, such as `TOPIC-INDEX`.
+    pub(crate) fn name(&self) -> &str {
+        self.path.rsplit('/').next().unwrap_or_default()
+    }
+}
+
 /// A partition directory that Kafka has renamed, because the controllers don't know it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -299,7 +352,8 @@ pub struct Stray {
     pub topic: Arc<str>,
     /// The topic id in the directory's `partition.metadata`.
     pub id: Option<String>,
-    /// The id in the directory that the same partition has now. `None` without such a directory.
+    /// The id in the directory that the same partition has now. `None` without such a directory. If `id` is `None`, also
+    /// unless that directory has begun a new log.
     pub id_of_successor: Option<String>,
 }
 
@@ -329,7 +383,7 @@ pub struct DiskUsage {
     /// Whether a subdirectory is a partition or the metadata log. Since format 14.
     #[serde(default)]
     pub has_data: bool,
-    /// Whether the file is missing that a broker creates at each start. Since format 14.
+    /// Whether the checkpoints are missing that a broker creates at each start. Since format 14.
     #[serde(default)]
     pub lacks_checkpoint: bool,
 }

@@ -1,86 +1,104 @@
-//! Finds the partitions that a broker had at its stop, but whose records aren't on its disk any more.
+//! Reads the small text files in which a broker keeps the offsets of its partitions.
 //!
-//! This needs no other node, so it also works after a power failure.
+//! They show what the disk must have without any other node, so also after a power failure.
 
-use std::collections::BTreeSet;
-use std::fs::{self, File};
-use std::io::{self, BufRead as _, BufReader, Read as _};
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read as _};
 use std::path::Path;
 
-use super::disks::{HIGH_WATERMARKS, entries, name};
+use crate::probe::snapshot::trial::{Damage, DamagedPath};
+
+/// A broker creates these two files in each log directory at its start.
+pub(super) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
+pub(super) const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
+const OTHERS: [&str; 2] = ["log-start-offset-checkpoint", "cleaner-offset-checkpoint"];
+/// Each partition has this file, with the first offset of each leader epoch.
+pub(super) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
+/// A broker writes this file after it has flushed all logs.
+const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 
 /// The limit for a checkpoint file, in bytes. It has room for 200,000 replicas with the longest names.
 const FILE_MAX: u64 = 64 * 1024 * 1024;
 
-/// Each name has the form `TOPIC-INDEX`.
-pub(super) fn lost_partitions(log_dirs: &[&str]) -> BTreeSet<String> {
-    let children = log_dirs.iter().flat_map(|log_dir| entries(Path::new(log_dir)));
-    let renamed: BTreeSet<String> = children.filter_map(|it| former_name(&name(&it))).collect();
-    let is_lost = |(partition, end): &(String, u64)| {
-        let mut places = log_dirs.iter().map(|log_dir| Path::new(log_dir).join(partition));
-        *end > 0 && !renamed.contains(partition) && places.all(|place| lacks_records(&place, *end))
-    };
-    let checkpointed = log_dirs.iter().flat_map(|log_dir| high_watermarks(Path::new(log_dir)));
-    checkpointed.filter(is_lost).map(|(partition, _)| partition).collect()
+/// Where the log of a partition ended when its broker stopped.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Ends {
+    /// A power failure takes no record below this offset.
+    pub(super) flushed: i64,
+    /// Consumers could read the records below this offset.
+    pub(super) committed: i64,
 }
 
-/// After two lines of a header, each line has a topic, an index and an offset (`OffsetCheckpointFile`).
-fn high_watermarks(log_dir: &Path) -> impl Iterator<Item = (String, u64)> + use<> {
-    let file = File::open(log_dir.join(HIGH_WATERMARKS)).into_iter();
-    let lines = file.flat_map(|file| BufReader::new(file.take(FILE_MAX)).lines().map_while(Result::ok));
-    lines.filter_map(|line| match *line.split(' ').collect::<Vec<_>>() {
-        [topic, index, offset] => Some((format!("{topic}-{index}"), offset.parse().ok()?)),
-        _ => None,
-    })
+#[derive(Default)]
+pub(super) struct Checkpoints {
+    /// Each key has the form `TOPIC-INDEX`.
+    pub(super) ends: BTreeMap<String, Ends>,
+    pub(super) damaged: Vec<DamagedPath>,
 }
 
-/// The name of a directory before Kafka has set it aside, for a deletion or as a stray.
-fn former_name(name: &str) -> Option<String> {
-    let stem = name.strip_suffix("-delete").or_else(|| name.strip_suffix("-stray"))?;
-    Some(stem.rsplit_once('.')?.0.to_owned())
-}
-
-/// If the retention has deleted all records, an empty segment remains, whose name is the next offset.
-fn lacks_records(partition: &Path, end: u64) -> bool {
-    let is_sign_of_records = |segment: &fs::DirEntry| {
-        let name = name(&segment.path());
-        let base = name.strip_suffix(".log").and_then(|base| base.parse::<u64>().ok());
-        base.is_some_and(|base| base >= end || segment.metadata().is_ok_and(|it| it.len() > 0))
-    };
-    match fs::read_dir(partition) {
-        Ok(segments) => !segments.flatten().any(|it| is_sign_of_records(&it)),
-        Err(error) => error.kind() == io::ErrorKind::NotFound,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_partitions_without_their_records_are_lost() {
-        let root = std::env::temp_dir().join(format!("kraft-check-checkpoints-{}", std::process::id()));
-        let files = [
-            ("a/whole-0/00000000000000000000.log", "records"),
-            ("b/moved-0/00000000000000000000.log", "records"),
-            ("a/expired-0/00000000000000000020.log", ""),
-            ("a/emptied-0/00000000000000000000.log", ""),
-            ("a/uncopied-0/partition.metadata", ""),
-            ("a/de.leted-0.0123abcd-delete/00000000000000000000.log", "records"),
-            (
-                "a/replication-offset-checkpoint",
-                "0\n8\nwhole 0 20\nmoved 0 20\nexpired 0 20\nemptied 0 20\nuncopied 0 20\nde.leted 0 20\n\
-                 unused 0 0\ngone 1 20\n",
-            ),
-        ];
-        for (name, content) in files {
-            let file = root.join(name);
-            fs::create_dir_all(file.parent().unwrap()).unwrap();
-            fs::write(file, content).unwrap();
+impl Checkpoints {
+    pub(super) fn of(log_dirs: &[&str]) -> Self {
+        let mut checkpoints = Self::default();
+        for log_dir in log_dirs {
+            checkpoints.add(Path::new(log_dir));
         }
-        let [a, b] = ["a", "b"].map(|name| root.join(name).display().to_string());
-        let lost = lost_partitions(&[&a, &b]);
-        fs::remove_dir_all(root).unwrap();
-        assert_eq!(Vec::from_iter(lost), ["emptied-0", "gone-1", "uncopied-0"]);
+        checkpoints
     }
+
+    fn add(&mut self, log_dir: &Path) {
+        let recovery_points = self.read(&log_dir.join(RECOVERY_POINTS));
+        let may_lack_tail = recovery_points.is_some() && !log_dir.join(CLEAN_SHUTDOWN).exists();
+        for (partition, offset) in recovery_points.unwrap_or_default() {
+            let ends = self.ends.entry(partition).or_default();
+            ends.flushed = ends.flushed.max(offset);
+        }
+        for (partition, offset) in self.read(&log_dir.join(HIGH_WATERMARKS)).unwrap_or_default() {
+            let ends = self.ends.entry(partition).or_default();
+            ends.committed = ends.committed.max(offset);
+            if !may_lack_tail {
+                ends.flushed = ends.flushed.max(offset);
+            }
+        }
+        for name in OTHERS {
+            self.read(&log_dir.join(name));
+        }
+    }
+
+    fn read(&mut self, file: &Path) -> Option<Vec<(String, i64)>> {
+        let entries = read(file);
+        let damage = entries.as_ref().err().and_then(damage_of_file);
+        self.damaged.extend(damage.map(|damage| DamagedPath::new(file, damage)));
+        entries.ok()
+    }
+}
+
+/// `None` if the file is missing, because Kafka then writes a new one.
+pub(super) fn damage_of_file(error: &io::Error) -> Option<Damage> {
+    match error.kind() {
+        io::ErrorKind::NotFound => None,
+        io::ErrorKind::PermissionDenied => Some(Damage::NotRead),
+        _ => Some(Damage::Malformed),
+    }
+}
+
+/// The key and the offset of each entry. A key is a leader epoch, or has the form `TOPIC-INDEX`.
+pub(super) fn read(file: &Path) -> io::Result<Vec<(String, i64)>> {
+    let text = io::read_to_string(File::open(file)?.take(FILE_MAX))?;
+    parse(&text).ok_or_else(|| io::ErrorKind::InvalidData.into())
+}
+
+/// The entries follow a line with the version and a line with their number (`CheckpointFile.java`).
+fn parse(text: &str) -> Option<Vec<(String, i64)>> {
+    let mut lines = text.lines();
+    if lines.next().is_some_and(|version| version != "0") {
+        return None;
+    }
+    let count = lines.next().map_or(Ok(0), str::parse::<usize>).ok()?;
+    let entry = |line: &str| {
+        let (key, offset) = line.rsplit_once(' ')?;
+        Some((key.replace(' ', "-"), offset.parse().ok()?))
+    };
+    let entries: Vec<_> = lines.map(entry).collect::<Option<_>>()?;
+    (entries.len() == count).then_some(entries)
 }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use super::checkpoints::{HIGH_WATERMARKS, RECOVERY_POINTS};
 use super::user::{READ, SEARCH, User, WRITE};
 use crate::kafka::server_properties::{Meta, Obstacle};
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage};
@@ -10,10 +11,6 @@ use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage};
 use rustix::process::{FlockType, fcntl_getlk};
 
 pub(super) const METADATA_LOG: &str = "__cluster_metadata-0";
-
-/// A broker creates this file in each log directory at its start, and writes its high watermarks to it every five
-/// seconds (`ReplicaManager.scala`).
-pub(super) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 
 /// Only reads `meta.properties`, and resolves links.
 pub(super) fn identify(paths: &[&str]) -> Vec<Directory> {
@@ -87,7 +84,9 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
             .map(|it| name(it))
             .find(|name| !is_of_kafka(name)),
         has_data: children.iter().any(|it| is_of_kafka(&name(it)) && it.is_dir()),
-        lacks_checkpoint: !directory.join(HIGH_WATERMARKS).exists(),
+        lacks_checkpoint: ![HIGH_WATERMARKS, RECOVERY_POINTS]
+            .iter()
+            .any(|it| directory.join(it).exists()),
     }
 }
 

@@ -1,25 +1,29 @@
 //! Finds out whether this is the host of the node, and tries its disks, listeners and connections. The node's file
 //! can't switch that off.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use super::damage::{Findings, Inspection};
 use super::process::Process;
 use super::user::{READ, User, account_of_kafka};
 use super::{
-    Present, Surroundings, checkpoints, connections, disks, is_here, is_own, limits, listeners, own_file, partitions,
+    Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, own_file, partitions,
     require_static, users,
 };
 use crate::kafka::connection::Limits;
+use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::Mode;
 use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
 use crate::probe::Plan;
-use crate::probe::snapshot::Endpoint;
 use crate::probe::snapshot::trial::{
     Directory, DirectoryContent, Host, JAAS_FILE, NodeProcess, PROVIDER_FILES, Peer, Trial, ZOOKEEPER_STORES,
     cluster_id_of,
 };
+use crate::probe::snapshot::{Endpoint, Partition};
+use crate::probe::topic_ids::{has_topic_ids, read_topics};
 use crate::probe::trial::migration_state;
 
 impl Present {
@@ -77,7 +81,6 @@ impl Present {
                 .try_fold(false, |any, one| Some(any | one?))
         };
         let all_files: BTreeSet<&PathBuf> = files.values().flatten().collect();
-        let log_dirs = settings.log_directories();
         let mut attempts =
             connections::try_all(plan, file, settings, around, cluster_id_of(&directories), limits).await;
         users::add_to_refusals(file, settings, around, &mut attempts);
@@ -86,19 +89,8 @@ impl Present {
         trial.controller_user = users::of_controller(file, settings, around);
         trial.unprivileged_user = (trial.controller_user.as_ref()).and_then(|user| file.unprivileged(settings, user));
         trial.unprivileged_peers = users::unprivileged_peers(file, settings, around.id, &attempts).unwrap_or_default();
+        let logs = self.read_logs(settings, process.is_some(), around).await;
         trial.host = Some(Host {
-            foreign_replicas: partitions::foreign_replicas(&log_dirs, around.id, around.topics),
-            degraded_partitions: partitions::with_directory(&log_dirs, around.degraded),
-            lost_partitions: if around.node.is_none() && process.is_none() {
-                checkpoints::lost_partitions(&log_dirs)
-            } else {
-                BTreeSet::new()
-            },
-            migration_state: settings
-                .metadata_directory()
-                .filter(|_| needs_migration_state(settings.mode(), around))
-                .and_then(|directory| migration_state::read(Path::new(directory))),
-            strays: partitions::strays(&log_dirs),
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
             attempts,
             attempt_at_itself: own_attempts.into_iter().next(),
@@ -123,7 +115,44 @@ impl Present {
             process,
             restart: None,
             logs_of_service: self.service.as_ref().and_then(|it| it.server_logs.clone()),
+            ..logs
         });
+    }
+
+    /// The fields about the partitions and the metadata log.
+    async fn read_logs(&self, settings: &Settings, has_process: bool, around: &Surroundings<'_>) -> Host {
+        let log_dirs = settings.log_directories();
+        let inspection = Inspection {
+            settings,
+            is_stopped: around.node.is_none() && !has_process,
+            supplied_topics: &around.supplied_topics,
+        };
+        let Findings { lost, mut damaged } = inspection.run();
+        let is_needed_replica = |it: &Partition| it.leader < 0 && it.replicas.contains(&around.id);
+        let needs_ids = !damaged.is_empty() || around.degraded.iter().any(is_needed_replica);
+        let mut topics = Cow::Borrowed(around.topics);
+        if topics.is_empty() && needs_ids && settings.mode().is_broker() {
+            topics = self.read_topics(around).await.unwrap_or_default().into();
+        }
+        partitions::identify(&mut damaged, around.id, &topics);
+        Host {
+            foreign_replicas: partitions::foreign_replicas(&log_dirs, around.id, &topics),
+            degraded_partitions: partitions::with_directory(&log_dirs, around.degraded),
+            lost_partitions: lost,
+            damaged,
+            migration_state: settings
+                .metadata_directory()
+                .filter(|_| needs_migration_state(settings.mode(), around))
+                .and_then(|directory| migration_state::read(Path::new(directory))),
+            strays: partitions::strays(&log_dirs),
+            ..Host::default()
+        }
+    }
+
+    /// A probe only reads the ids of the topics while a node uses ZooKeeper.
+    async fn read_topics(&self, around: &Surroundings<'_>) -> Option<Vec<IdentifiedTopic>> {
+        let (_, broker) = around.brokers.iter().find(|(_, broker)| has_topic_ids(broker))?;
+        read_topics(&self.context, broker).await.ok()
     }
 
     /// Whether this is the host of the node. The listeners in the file can prove that it is, but never that it isn't.

@@ -33,9 +33,12 @@ use crate::rules::manual_steps::{
 use crate::rules::migration::remedies::{ACCEPT_RISK, PROVISION_CONTROLLERS, ROLL_BACK};
 use crate::rules::quorum::missing_flags::ADD_FLAG;
 use crate::rules::replicas::lost_disk::RESTORE_META;
+use crate::rules::replicas::outdated::FORBID_UNCLEAN_ELECTIONS;
 use crate::rules::replicas::rescue::{ELECT_ONLY_REPLICA, RESTORE_REPLICAS, SAVE_COPIES};
 use crate::rules::restarts::outages::CHOOSE_DIRECTION;
 use crate::rules::restarts::permission::RESTART_IN_ROUNDS;
+use crate::rules::server_file::checks::FORMAT_NEW_DISK;
+use crate::rules::server_file::damage::WRITE_TOPIC_IDS;
 use crate::rules::server_file::lost_id::RESTORE_ID;
 use crate::rules::topics::ids::{FIND_FORMER_ID, ID_ON_DISK, REACH_ALL_REPLICAS};
 use crate::rules::zookeeper::sessions::RENEW_TOGETHER;
@@ -46,7 +49,10 @@ const ZOOKEEPER_CLIENTS: &ManualStep = &ManualStep {
 };
 
 /// Actions that no check or safety check advises: their nodes, a command that helps to decide, and their chapter.
-const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 32] = [
+const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 35] = [
+    (FORBID_UNCLEAN_ELECTIONS, Scope::KnownBrokers, TOPIC_REPLICAS, RESTARTS),
+    (WRITE_TOPIC_IDS, Scope::KnownBrokers, ID_ON_DISK, RESTARTS),
+    (FORMAT_NEW_DISK, Scope::KnownBrokers, STATUS, RESTARTS),
     (RESTORE_META, Scope::Nodes, STATUS, MONITORING),
     (RESTORE_ID, Scope::KnownBrokers, ID_ON_DISK, MIGRATION),
     (CORRECT_LOGGED_ERROR, Scope::Nodes, STATUS, MONITORING),

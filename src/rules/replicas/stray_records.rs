@@ -18,12 +18,12 @@ pub(crate) const NO_REPLACED_PARTITION: Check = check(Definition {
     failure: Failure::Problem(Severity::Error),
     predicate: "have no partition that was replaced by an empty one",
     passed: "{node} has no partition that was replaced by an empty one",
-    failed: "clients can't read the records that {node} has in *-stray directories, because their \
-        topic has a new id{examples}",
+    failed: "clients can't read the records that {node} has in *-stray directories, because empty \
+        partitions have replaced them{examples}",
     unknown: "can't tell whether {node} has *-stray directories",
     because: "If a topic has lost its id in ZooKeeper, the migration renames its replicas, and \
         creates empty ones. The cluster then looks healthy. The same happens if a topic is deleted \
-        and created again while a broker is down.",
+        and created again while a broker is down, or if the last in-sync replica has lost its partition.metadata.",
     source: "LogManager.scala: findStrayReplicas; observed on 3.9.2",
     manual_steps: &[STRAYS_LISTED, ID_ON_DISK],
     remedy: RESTORE_RECORDS,
@@ -54,13 +54,11 @@ fn strays<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Stray> + use<'
 }
 
 /// The former and the present id of the topic, if they differ. With the same id, the replica had only moved away, and
-/// the partition has all its records.
+/// the partition has all its records. The former id is empty if the directory has none.
 fn ids_if_replaced(stray: &Stray) -> Option<(&str, &str)> {
-    stray
-        .id
-        .as_deref()
-        .zip(stray.id_of_successor.as_deref())
-        .filter(|(former, present)| former != present)
+    let former = stray.id.as_deref().unwrap_or_default();
+    let present = stray.id_of_successor.as_deref()?;
+    (former != present).then_some((former, present))
 }
 
 /// All replicas stop together, because a leader with the new log would make a restored follower delete its records
@@ -76,18 +74,27 @@ const RESTORE_RECORDS: Remedy = Remedy::new(
 .when(When::TopicsNeeded)
 .commands(restore_commands)
 .refers_to(|_| Question::status_of_file())
-.cautions(|_, _| {
+.cautions(|view, _| {
     let later = "Clients lose access to what they have written to these partitions since. It stays \
         on the disks, in directories that end in .replaced-stray.";
     let space = "The commands copy each directory, so each disk needs that much free space. The \
         original then ends in .restored-stray.";
     let deleted = "If the topic was deleted on purpose, delete these directories instead.";
-    vec![
+    let cautions = [
         Caution::repair("later-records-hidden", later),
         Caution::repair("check-free-space", space),
         Caution::repair("delete-strays", deleted).when(When::Otherwise),
-    ]
+    ];
+    stop_last(view).into_iter().chain(cautions).collect()
 });
+
+/// If one replica has lost its id, the other brokers have deleted their copies instead of setting them aside.
+fn stop_last(view: &ClusterView<'_>) -> Option<Caution> {
+    let template = "Only {nodes} has these records, so stop it after the others. It then leads when they return.";
+    let has_only_copy = strays(view).any(|stray| stray.id.is_none() && ids_if_replaced(stray).is_some());
+    let broker = view.proposal.file_of.filter(|_| has_only_copy)?;
+    Some(Caution::repair("stop-last", template).about(vec![broker]))
+}
 
 fn brokers_with_replicas(view: &ClusterView<'_>) -> Vec<NodeId> {
     let topics: BTreeSet<&str> = strays(view)
@@ -110,7 +117,7 @@ fn brokers_with_replicas(view: &ClusterView<'_>) -> Vec<NodeId> {
 const RESTORE: &str = concat!(
     "set -e; topic=$1 former=$2 present=$3; shift 3; ",
     r#"for dir; do for stray in "$dir/$topic"-*.????????????????????????????????-stray; do "#,
-    r#"if grep -qsF -e "$former" "$stray/partition.metadata"; then "#,
+    r#"if [ -d "$stray" ] && [ "$(grep -s ^topic_id "$stray/partition.metadata" | cut -c 11-)" = "$former" ]; then "#,
     r#"name=${stray##*/}; name=${name%.*}; target=$dir/$name; "#,
     r#"for other; do if [ -d "$other/$name" ]; then target=$other/$name; mv -T "$target" "$target.replaced-stray"; fi; done; "#,
     r#"cp -a "$stray" "$target"; "#,
@@ -147,24 +154,25 @@ pub(crate) const STRAY_RECORDS: Notice = Notice {
     bearing: Bearing::Effect,
     find: |view, occasion| {
         let is_named = occasion.problems.contains(&NO_REPLACED_PARTITION.id);
-        let unnamed = strays(view).filter(|stray| !is_named || ids_if_replaced(stray).is_none());
-        let paths: Vec<String> = unnamed.map(|stray| stray.path.clone()).collect();
-        if paths.is_empty() {
-            return Vec::new();
-        }
-        let clause = format!(
-            "clients can't read the records in {}. To get them back, see kraft-check explain stray-records",
-            join_first(&paths, EXAMPLES_MAX)
-        );
-        vec![WarningText::new(view.proposal.file_of, clause)]
+        let (replaced, others): (Vec<_>, Vec<_>) = strays(view).partition(|it| ids_if_replaced(it).is_some());
+        let warning = |strays: Vec<&Stray>, advice: &str| {
+            let paths: Vec<String> = strays.iter().map(|stray| stray.path.clone()).collect();
+            let names = join_first(&paths, EXAMPLES_MAX);
+            let clause = format!("clients can't read the records in {names}. {advice}");
+            (!paths.is_empty()).then(|| WarningText::new(view.proposal.file_of, clause))
+        };
+        let repair = "kraft-check status --server-properties FILE prints the commands that bring them back";
+        let of_replaced = warning(replaced, repair).filter(|_| !is_named);
+        let of_others = warning(others, "If you miss them, see kraft-check explain stray-records");
+        of_replaced.into_iter().chain(of_others).collect()
     },
     meaning: "Kafka renames a partition directory to *-stray if the KRaft controllers don't assign \
         it to the broker. That is harmless if the topic was deleted, or the replica was moved. \
         Otherwise, it can have the only copy of the records.",
     manual_steps: &[STRAYS_LISTED],
-    advice: "If you miss records, keep these directories, and run kraft-check status \
-        --server-properties FILE on this host. If the brokers went to KRaft without a migration, \
-        add --zookeeper with the former zookeeper.connect. The answer then has the commands that \
-        bring the records back.",
+    advice: "If you miss records, keep these directories. If the brokers went to KRaft without a migration, run \
+        kraft-check status --server-properties FILE --zookeeper with the former zookeeper.connect. If the topic was \
+        deleted, create it again with the same replicas, and run kraft-check status --server-properties FILE on this \
+        host, which then prints the commands. kafka-dump-log.sh --print-data-log reads the records in any case.",
     documentation: documentation::MIGRATION,
 };

@@ -1,21 +1,23 @@
 //! The checks and warnings about whether a node will work with the file in `--server-properties`.
 
 use crate::facts::assertion::Assertion;
+use crate::rules::commands::{after_format, file_of_question, format_storage};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
-use crate::rules::migration::formatted_disks::restore_old_format;
+use crate::rules::migration::formatted_disks::{effect_on_rollback, restore_old_format};
 use crate::rules::migration::remedies::KEPT_FLAG;
 use crate::rules::prelude::*;
 use crate::rules::replicas::lost_disk::{self, BRING_DISK_BACK, RESTORE_META};
 use crate::rules::replicas::stray_records::STRAY_RECORDS;
 use crate::rules::server_file::consequences::with_consequences;
+use crate::rules::server_file::damage::{REPLICA_INCOMPLETE, WRITE_TOPIC_IDS, write_topic_ids};
 use crate::rules::server_file::differences::differences;
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::lost_id::{self, RESTORE_ID};
 use crate::rules::server_file::repairs::repair_of;
 use crate::rules::server_file::{
-    FindFlaws, NextFile, access, cluster, codes, count_flaws, disks, flaws, gains, host, keystores, logins, mode,
-    plug_ins, records, validity, variables,
+    FindFlaws, NextFile, access, cluster, codes, count_flaws, damage, disks, flaws, gains, host, keystores, logins,
+    mode, plug_ins, records, validity, variables,
 };
 
 /// The checks in the order of their groups. A later group means nothing while an earlier one fails.
@@ -223,8 +225,21 @@ const CORRECT_DISK: Remedy = Remedy::new(
         remedy: RESTORE_META,
     },
     Alternative {
+        only_where: |view| NextFile::of_question(view).is_some_and(disks::adds_disk),
+        remedy: FORMAT_NEW_DISK,
+    },
+    Alternative {
         only_where: |view| NextFile::of_question(view).is_some_and(lost_disk::is_data_missing),
         remedy: BRING_DISK_BACK,
+    },
+    Alternative {
+        only_where: |view| NextFile::of_question(view).is_some_and(|file| !write_topic_ids(file).is_empty()),
+        remedy: WRITE_TOPIC_IDS,
+    },
+    Alternative {
+        only_where: |view| NextFile::of_question(view).is_some_and(damage::has_flaws),
+        remedy: Remedy::new("correct-directories", "Repair the disk of {nodes}, and ask again.")
+            .config(|view, node| repair(view, node, disks::flaws)),
     },
     Alternative {
         only_where: |view| NextFile::of_question(view).is_some_and(disks::only_lack_rights),
@@ -235,6 +250,13 @@ const CORRECT_DISK: Remedy = Remedy::new(
         .config(|view, node| repair(view, node, disks::flaws)),
     },
 ]);
+
+pub(crate) const FORMAT_NEW_DISK: Remedy = Remedy::new(
+    "format-new-disk",
+    "If the new disk of {nodes} is mounted, format it with {commands}, which keeps the other directories. Then ask again.",
+)
+.commands(|view, _| vec![format_storage(view, file_of_question(view)).arg("--ignore-formatted")])
+.cautions(|view, nodes| after_format(view, nodes).into_iter().chain(effect_on_rollback(view)).collect());
 
 const META_PROPERTIES: &ManualStep = &ManualStep {
     command: "grep -H . $DATA/meta.properties",
@@ -518,7 +540,8 @@ fn repair_of_disk(file: NextFile<'_, '_>) -> Option<Caution> {
     is_new.then(|| Caution::repair("format-controller", template))
 }
 
-pub(crate) const NOTICES: [&Notice; 6] = [
+pub(crate) const NOTICES: [&Notice; 7] = [
+    &REPLICA_INCOMPLETE,
     &AUTHORIZER_IS_IDLE,
     &OWN_LOGIN_REFUSED,
     &STRAY_RECORDS,

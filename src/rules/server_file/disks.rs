@@ -6,7 +6,7 @@
 //! 1. `lost_directories`: the file keeps each directory that the running node reports. Any host can check this.
 //! 2. `lost_id` and `identities`: the `meta.properties` in each directory belongs to this cluster, this node and this mode.
 //! 3. The directories have the records that only this broker has (`missing_records.rs`), and the node can use them:
-//!    permissions, free space, duplicates, and the place of the metadata log.
+//!    permissions, free space, damaged files (`damage.rs`), duplicates, and the place of the metadata log.
 //!
 //! The last two rounds need the host of the node. An empty directory is expected in two cases: a new node
 //! (`may_be_empty`), and a move that the operator has accepted (`is_move_accepted`).
@@ -25,7 +25,7 @@ use crate::probe::snapshot::NodeKind;
 use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
 use crate::rules::replicas::last_copy::may_start_empty;
 use crate::rules::server_file::flaw::{Cure, Flaw};
-use crate::rules::server_file::{DIRECTORIES, NextFile, lost_id, missing_records};
+use crate::rules::server_file::{DIRECTORIES, NextFile, damage, lost_id, missing_records};
 
 /// A node needs some blocks for its checkpoints and the first records.
 const FREE_BYTES_MIN: u64 = 1024 * 1024;
@@ -40,6 +40,7 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mut flaws = file.apply_to_file(&[
         (missing_records::flaws, &[DIRECTORIES]),
         (usage, &[]),
+        (damage::flaws, &[DIRECTORIES]),
         (duplicates, &[]),
         (metadata_log, &[DIRECTORIES]),
         (earlier_attempt, &[]),
@@ -99,6 +100,28 @@ pub(crate) fn without_meta<'a>(file: NextFile<'a, '_>) -> Vec<&'a Directory> {
 pub(crate) fn has_empty_directory(file: NextFile<'_, '_>) -> bool {
     let is_own = |it: &Directory| it.meta().is_some_and(|meta| problem_of_meta(file, meta).is_none());
     !file.trial.is_running && directories(file).any(is_empty) && directories(file).all(|it| is_empty(it) || is_own(it))
+}
+
+/// Whether a KRaft broker keeps all the directories of its last start, and gets an empty one.
+pub(super) fn adds_disk(file: NextFile<'_, '_>) -> bool {
+    let (empty, kept): (Vec<_>, Vec<_>) = directories(file).partition(|it| is_empty(it));
+    let is_own = |it: &&Directory| it.meta().is_some_and(|meta| problem_of_meta(file, meta).is_none());
+    let is_kept = |id: &String| {
+        kept.iter()
+            .any(|it| it.meta().is_some_and(|it| it.directory_id.as_ref() == Some(id)))
+    };
+    let keeps_all = match running_directories(file) {
+        Some(running) => running.logs.iter().all(|path| empty.iter().all(|it| it.path != *path)),
+        None => file
+            .view
+            .log()
+            .ok()
+            .and_then(|log| log.broker(file.id()))
+            .is_some_and(|registration| !registration.log_dirs.is_empty() && registration.log_dirs.iter().all(is_kept)),
+    };
+    let is_kraft_broker = file.settings.mode().is_kraft() && file.settings.mode().is_broker();
+    let has_both = !empty.is_empty() && !kept.is_empty() && kept.iter().all(is_own);
+    is_kraft_broker && has_both && keeps_all && dropped_directories(file).is_empty()
 }
 
 /// The format command needs the written file, so it belongs to the step. A container runs it at its start.
@@ -241,6 +264,7 @@ fn problem(file: NextFile<'_, '_>, host: &Host, directory: &Directory) -> Option
         // A ZooKeeper broker writes `meta.properties` into an additional directory when it starts.
         _ if !mode.is_kraft() && host.directories.iter().any(|other| other.meta().is_some()) => None,
         _ if !is_empty(directory) => Some("which has data, but no meta.properties".to_owned()),
+        _ if adds_disk(file) => Some("which is new, and isn't formatted".to_owned()),
         _ if file.is_new_broker() => Some("which isn't formatted".to_owned()),
         _ if !mode.is_broker() && !file.trial.is_running => Some("which isn't formatted".to_owned()),
         _ => Some("which has no meta.properties, so it isn't the data of this node".to_owned()),

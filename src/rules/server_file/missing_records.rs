@@ -3,12 +3,15 @@
 //! Kafka creates a missing partition directory without a word. If that replica is the last one in sync, it becomes the
 //! leader, and the other brokers delete their copies to match it.
 
+use std::collections::BTreeSet;
+
 use crate::facts::statements::is_given_up;
 use crate::facts::subject::{Subject, join_first};
 use crate::probe::snapshot::Partition;
-use crate::probe::snapshot::trial::{DirectoryContent, Host};
+use crate::probe::snapshot::trial::{Damage, DirectoryContent, Host};
 use crate::rules::replicas::last_copy::{LastCopy, are_copies_known, last_copies};
 use crate::rules::server_file::NextFile;
+use crate::rules::server_file::damage::is_metadata_log;
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::topics::reported::{is_online, reported_topics};
 
@@ -20,7 +23,7 @@ pub(super) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
         return Vec::new();
     };
     let flaws = [
-        last_replicas(file),
+        last_replicas(file, host),
         only_replicas(file, host),
         unseen_replicas(file, host),
     ];
@@ -41,18 +44,39 @@ pub(crate) fn missing_last_copies<'a>(file: NextFile<'_, 'a>) -> Vec<LastCopy<'a
     let Some(host) = disk_of_stopped_broker(file) else {
         return Vec::new();
     };
-    let is_missing = |partition: &Partition| {
-        let name = partition.to_string();
-        !host.degraded_partitions.contains(&name) || host.lost_partitions.contains(&name)
-    };
+    let incomplete = incomplete_partitions(file, host);
     let mut copies = last_copies(file.view);
-    copies.retain(|copy| copy.holders.contains(&file.id()) && is_missing(copy.partition));
+    copies.retain(|copy| copy.holders.contains(&file.id()) && is_missing(copy.partition, host, &incomplete));
     copies
 }
 
+/// The partitions that Kafka would load without records that this broker had. A KRaft broker sets a directory with
+/// another topic id aside. While ZooKeeper is in use, `replicas-have-topic-id` reports that.
+fn incomplete_partitions(file: NextFile<'_, '_>, host: &Host) -> BTreeSet<String> {
+    let mut names = host.lost_partitions.clone();
+    let damaged = host
+        .damaged
+        .iter()
+        .filter(|it| !it.is_unassigned && !is_metadata_log(it));
+    let partial = damaged.filter(|it| matches!(it.damage, Damage::Shortened | Damage::Gap));
+    names.extend(partial.map(|it| it.name().to_owned()));
+    if file.view.probe.topic_ids.was_skipped() {
+        let foreign = host.foreign_replicas.iter();
+        names.extend(foreign.map(|it| format!("{}-{}", it.topic, it.replica.index)));
+    }
+    names
+}
+
+/// The assignment decides what must be on the disk, because a directory that the file drops takes its checkpoints along.
+fn is_missing(partition: &Partition, host: &Host, incomplete: &BTreeSet<String>) -> bool {
+    let name = partition.to_string();
+    !host.degraded_partitions.contains(&name) || incomplete.contains(&name)
+}
+
 /// If the other disks are lost too, one broker must start first. So the flaw is only final while another broker with a
-/// copy is running, and can be elected.
-fn last_replicas(file: NextFile<'_, '_>) -> Option<Flaw> {
+/// copy is running, and can be elected. The rest of a damaged log can have records that this copy lacks, so a person may
+/// prefer it.
+fn last_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
     let view = file.view;
     let mut copies = missing_last_copies(file);
     let has_other_copy = |it: &Partition| it.replicas.iter().any(|id| *id != file.id() && !is_given_up(view, *id));
@@ -64,22 +88,23 @@ fn last_replicas(file: NextFile<'_, '_>) -> Option<Flaw> {
         "whose last in-sync replica was here, so other brokers would delete their copies",
     )?;
     let has_running_copy = |it: &Partition| it.replicas.iter().any(|id| is_online(view, it, *id));
-    Some(if copies.iter().any(|copy| has_running_copy(copy.partition)) {
-        flaw.without_way_past()
-    } else {
-        flaw
-    })
+    let is_gone = |it: &Partition| is_missing(it, host, &host.lost_partitions);
+    let is_final = copies
+        .iter()
+        .any(|it| is_gone(it.partition) && has_running_copy(it.partition));
+    Some(if is_final { flaw.without_way_past() } else { flaw })
 }
 
 /// The records can still be on the disk that this one was copied from.
 fn only_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
     let (_, topics) = reported_topics(file.view).0.into_iter().next()?;
+    let incomplete = incomplete_partitions(file, host);
     let own = topics
         .degraded
         .iter()
         .filter(|it| it.replicas.as_slice() == [file.id()]);
-    let mut names: Vec<String> = own.map(Partition::to_string).collect();
-    names.retain(|name| host.lost_partitions.contains(name));
+    let missing = own.filter(|it| is_missing(it, host, &incomplete));
+    let names: Vec<String> = missing.map(Partition::to_string).collect();
     lacks(file, &names, "of which no other broker has a copy")
 }
 
@@ -92,7 +117,7 @@ fn unseen_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
         "and nothing shows whether {} has the last in-sync replica",
         Subject::Broker(file.id())
     );
-    let names: Vec<String> = host.lost_partitions.iter().cloned().collect();
+    let names = Vec::from_iter(incomplete_partitions(file, host));
     let log_dirs = file.settings.log_directories();
     let mut directories = host.directories.iter();
     let unused = directories.find(|it| it.usage.lacks_checkpoint && log_dirs.contains(&it.path.as_str()));
@@ -104,7 +129,7 @@ fn unseen_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
 
 /// The code of the flaw stands for all these partitions.
 fn lacks(file: NextFile<'_, '_>, partitions: &[String], reason: &str) -> Option<Flaw> {
-    let clause = format!("lacks the records of {}, {reason}", join_first(partitions, NAMES_MAX));
+    let clause = format!("lacks records of {}, {reason}", join_first(partitions, NAMES_MAX));
     (!partitions.is_empty()).then(|| Flaw {
         value: Some(partitions.join(",")),
         ..file.flaw(file.settings.directories_name(), clause)

@@ -61,6 +61,39 @@ const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
         ),
         Cure::FreeSpace => ("free-space", "Enlarge the disk, or remove files that aren't Kafka's."),
         Cure::MoveDirectory => ("move-directory", "Move that subdirectory out of the log directory."),
+        Cure::MoveFile => (
+            "move-file",
+            "Move that file out of the log directory. Kafka writes a new one.",
+        ),
+        Cure::CopyRecordsFirst => (
+            "copy-records-first",
+            "The broker still has the deleted file open, so copy its records with a consumer before the restart.",
+        ),
+        Cure::CopyReplicaAgain => (
+            "copy-replica-again",
+            "While the broker is stopped, move that partition out of the log directory, and keep its files. The broker \
+             then copies it from the leader.",
+        ),
+        Cure::FindTopicId => (
+            "find-topic-id",
+            "Ask again while another broker runs, which knows the id of the topic. Or write \"version: 0\" and \
+             \"topic_id: ID\" into that file, with the id that kafka-dump-log.sh --cluster-metadata-decoder shows. If \
+             the topic was deleted, move its directory away.",
+        ),
+        Cure::KeepOneCopy => (
+            "keep-one-copy",
+            "Keep the complete copy with the newest records. Move the other one out of its log directory.",
+        ),
+        Cure::RestoreMetadataLog => (
+            "restore-metadata-log",
+            "Start the other controllers first, or restore the whole directory. With older metadata, the brokers drop \
+             the replicas of newer topics (kraft-check explain controllers).",
+        ),
+        Cure::FetchMetadataAgain => (
+            "fetch-metadata-again",
+            "While the node is stopped, move that directory out of its log directory. The node then fetches the \
+             metadata from the active controller.",
+        ),
         Cure::AcceptMove => (
             "accept-move",
             "If you move the data while the node is stopped, or give up a failed disk, add \

@@ -355,12 +355,12 @@ fn correct_replicas(view: &ClusterView<'_>, broker: Subject) -> Vec<ToolCommand>
             .map(|dir| format!("{dir}/{topic}-{}", replica.index));
         paths_by_id.entry(id_of_topic).or_default().extend(paths);
     }
-    let command = |(id, paths)| {
-        ToolCommand::local(Tool::Shell)
-            .args(["-c", WRITE_ID, "sh", id])
-            .args::<String>(paths)
-    };
-    paths_by_id.into_iter().map(command).collect()
+    paths_by_id.into_iter().map(write_replica_id).collect()
+}
+
+pub(crate) fn write_replica_id((id, directories): (&str, Vec<String>)) -> ToolCommand {
+    let script = ToolCommand::local(Tool::Shell).args(["-c", WRITE_ID, "sh", id]);
+    script.args(directories)
 }
 
 fn replicas_on<'a>(view: &ClusterView<'a>, broker: NodeId) -> impl Iterator<Item = Mismatch<'a>> {

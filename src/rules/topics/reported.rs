@@ -159,6 +159,18 @@ fn merge_assigned<'a>(view: &ClusterView<'a>) -> Option<Assigned<'a>> {
     (!topic_lists.is_empty()).then(collect_topics)
 }
 
+/// The topics of which this broker has no in-sync replica, and could copy each of its replicas from a running broker.
+pub(crate) fn supplied_topics<'a>(view: &ClusterView<'a>, id: NodeId) -> BTreeSet<&'a str> {
+    let (responses, _) = reported_topics(view);
+    let (mut supplied, mut others) = (BTreeSet::new(), BTreeSet::new());
+    let sets = responses.iter().flat_map(|(_, topics)| topics.replica_sets());
+    for set in sets.filter(|set| set.replicas.contains(&id)) {
+        let has_source = !set.in_sync.contains(&id) && set.in_sync.iter().any(|other| view.broker(*other).is_ok());
+        if has_source { &mut supplied } else { &mut others }.insert(&**set.topic);
+    }
+    &supplied - &others
+}
+
 /// Whether the broker is the only in-sync replica of a partition whose followers run.
 pub(crate) fn leads_alone(view: &ClusterView<'_>, id: NodeId) -> bool {
     degraded_partitions(view).any(|partition| is_led_alone(view, partition, id))
