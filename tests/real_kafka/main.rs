@@ -25,6 +25,7 @@ mod migration {
     mod repeated;
     mod replacements;
     mod stalls;
+    mod starts;
     pub(crate) mod stuck_leaders;
     pub(crate) mod topic_ids;
     mod versions;

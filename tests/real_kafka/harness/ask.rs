@@ -254,7 +254,19 @@ pub(crate) fn produce_with_acks(
     value: Bytes,
     acks: i16,
 ) -> io::Result<i16> {
-    let record = Record {
+    produce_record(leader, topic, partition, record(value)?, acks)
+}
+
+/// Writes a record with this age to the first partition, with `acks=all`.
+pub(crate) fn produce_old(leader: SocketAddr, topic: &str, key: Bytes, value: Bytes, days: i64) -> io::Result<i16> {
+    let mut record = record(value)?;
+    record.key = Some(key);
+    record.timestamp -= days * 24 * 3_600_000;
+    produce_record(leader, topic, 0, record, -1)
+}
+
+fn record(value: Bytes) -> io::Result<Record> {
+    Ok(Record {
         transactional: false,
         control: false,
         delete_horizon: false,
@@ -274,7 +286,10 @@ pub(crate) fn produce_with_acks(
         key: None,
         value: Some(value),
         headers: [].into_iter().collect(),
-    };
+    })
+}
+
+fn produce_record(leader: SocketAddr, topic: &str, partition: i32, record: Record, acks: i16) -> io::Result<i16> {
     let mut records = BytesMut::new();
     let options = RecordEncodeOptions {
         version: 2,

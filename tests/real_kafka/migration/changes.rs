@@ -201,3 +201,51 @@ fn brokers_that_began_with_kraft_start_after_a_power_cut() {
 fn brokers_on_zookeeper_start_after_a_power_cut() {
     come_back_after_power_cut(Bench::on_zookeeper(Login::None));
 }
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn rollback_keeps_topics_from_being_deleted() {
+    const FORBIDDEN: &str = "delete.topic.enable=false";
+    let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, FORBIDDEN);
+    let mut bench = Bench::new(lab, Login::None, "", "").boot();
+    bench.add_controller(CONTROLLER);
+    bench.lab.append(CONTROLLER, FORBIDDEN);
+    bench.format(CONTROLLER);
+    bench.lab.start(CONTROLLER);
+    take_step(&mut bench, "brokers-in-migration", &BROKERS, "");
+    let in_migration_mode = bench.file(1);
+    let without_line = bench.next_file(TO_KRAFT, 1).replace(FORBIDDEN, "");
+    bench.lab.eventually(|| bench.require_open(TO_KRAFT, 1, &without_line));
+    bench.restart_with(1, &without_line);
+
+    let edited_back = in_migration_mode.replace(FORBIDDEN, "");
+    let closed = decision(&bench, "rollback", 1, &edited_back);
+    assert_eq!(closed["exit_code"], 2, "{closed:#}");
+    bench.lab.stop(&[1]);
+    assert_eq!(decision(&bench, "restart", 1, &edited_back)["exit_code"], 2);
+    let repaired = edited(&edited_back, &closed["next_actions"][0]["config"]);
+    assert!(repaired.contains(FORBIDDEN), "{closed:#}");
+    bench.lab.eventually(|| bench.require_open("rollback", 1, &repaired));
+}
+
+#[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn protocol_doesnt_rise_because_its_line_is_gone() {
+    const PROTOCOL: &str = "inter.broker.protocol.version=3.6";
+    let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, PROTOCOL);
+    let mut bench = Bench::new(lab, Login::None, "", "").boot();
+    let file = bench.file(1);
+    for is_stopped in [false, true] {
+        if is_stopped {
+            bench.lab.stop(&[1]);
+        }
+        let closed = decision(&bench, "restart", 1, &file.replace(PROTOCOL, ""));
+        assert_eq!(ids(&closed["problems"]), ["protocol-kept"], "{closed:#}");
+        for next in [
+            file.clone(),
+            file.replace(PROTOCOL, "inter.broker.protocol.version=3.9"),
+        ] {
+            bench.lab.eventually(|| bench.require_open("restart", 1, &next));
+        }
+    }
+}
