@@ -6,6 +6,7 @@ mod explorer;
 mod figures;
 mod loops;
 mod procedures;
+mod search;
 mod server_properties;
 mod slices;
 

@@ -164,3 +164,25 @@ pub(super) fn succeed(api: &str, error_codes: impl IntoIterator<Item = i16>) -> 
         Some(code) => Err(io::Error::other(format!("{api} error {code}"))),
     }
 }
+
+/// The settings that `kafka-configs.sh` can change for this broker, with their values unless they have none.
+pub(crate) fn changeable_settings(broker: SocketAddr, id: i32) -> io::Result<Vec<(String, Option<String>)>> {
+    let (kind, owner) = Owner::Broker(id).resource();
+    let resource = DescribeConfigsResource::default()
+        .with_resource_type(kind)
+        .with_resource_name(owner)
+        .with_configuration_keys(None);
+    let answer = ask(
+        broker,
+        4,
+        &DescribeConfigsRequest::default().with_resources(vec![resource]),
+    )?;
+    let settings = answer
+        .results
+        .iter()
+        .flat_map(|it| &it.configs)
+        .filter(|it| !it.read_only);
+    Ok(settings
+        .map(|it| (it.name.to_string(), it.value.as_ref().map(ToString::to_string)))
+        .collect())
+}
