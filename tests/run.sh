@@ -164,6 +164,8 @@ run_default() {
 }
 
 run_full() { # parts
+    # All cases of the long sweeps take more time than the optimizer. Assertions and checks for overflows stay on.
+    export CARGO_PROFILE_DEV_OPT_LEVEL=1 CARGO_PROFILE_DEV_LTO=off CARGO_PROFILE_DEV_DEBUG=false
     if [ $# -eq 1 ]; then
         step sh tests/install.sh full
         "full_$1"
