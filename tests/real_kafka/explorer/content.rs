@@ -54,7 +54,7 @@ impl Content {
             .collect();
         let any_broker = |random: &mut Rng| layout.brokers[random.usize(..layout.brokers.len())];
         let mut settings = vec![
-            (Owner::AllBrokers, "log.retention.ms", "2592000000"),
+            (Owner::AllBrokers, "log.retention.ms", "259200000"),
             (Owner::Broker(any_broker(random)), "message.max.bytes", "2000000"),
             (Owner::Topic(topics[0].0.clone()), "retention.ms", "-1"),
         ];

@@ -71,7 +71,7 @@ impl Soak {
             ask::create_topic(controller, topic, 2, replicas).expect("a topic");
         }
         set(broker, TOPIC, "jobs", "retention.ms", "86400000");
-        set(broker, OF_BROKER, "", "log.retention.ms", "604800001");
+        set(broker, OF_BROKER, "", "log.retention.ms", "604799999");
         set(broker, OF_BROKER, "", "plugin.pin", "hushhush");
         let etl = ("client-id", Some("etl"));
         let app = ("user", Some("CN=app 1,O=x+y"));

@@ -19,7 +19,8 @@ use crate::harness::{ask, tools};
 
 const ALL_BROKERS: &str = "brokers --entity-default";
 const BROKER_1: &str = "brokers --entity-name 1";
-const RETENTION: &str = "log.retention.ms=2592000000";
+/// A longer retention than that of the file would need its own line.
+const RETENTION: &str = "log.retention.ms=259200000";
 const GATE: &str = "gate restart 1";
 
 fn alter(server: impl std::fmt::Display, entity: &str, settings: &str) -> String {
