@@ -253,10 +253,15 @@ const CORRECT_DISK: Remedy = Remedy::new(
 
 pub(crate) const FORMAT_NEW_DISK: Remedy = Remedy::new(
     "format-new-disk",
-    "If the new disk of {nodes} is mounted, format it with {commands}, which keeps the other directories. Then ask again.",
+    "Mount the new disk of {nodes}, and format it with {commands}, which keeps the other directories. Then ask again.",
 )
 .commands(|view, _| vec![format_storage(view, file_of_question(view)).arg("--ignore-formatted")])
-.cautions(|view, nodes| after_format(view, nodes).into_iter().chain(effect_on_rollback(view)).collect());
+.cautions(|view, nodes| {
+    after_format(view, nodes)
+        .into_iter()
+        .chain(effect_on_rollback(view))
+        .collect()
+});
 
 const META_PROPERTIES: &ManualStep = &ManualStep {
     command: "grep -H . $DATA/meta.properties",
