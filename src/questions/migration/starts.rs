@@ -4,6 +4,7 @@ use crate::engine::advice::actions::merge_remedies;
 use crate::engine::changes::{missing_content, obstacles};
 use crate::engine::check_result::CheckResult;
 use crate::engine::evaluator::Evaluator;
+use crate::facts::zookeeper::znodes;
 use crate::probe::ContentPlan;
 use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::brokers_migrated::RUN_KRAFT;
@@ -11,7 +12,6 @@ use crate::report::action::Action;
 use crate::rules::prelude::*;
 use crate::rules::protective::protecting;
 use crate::rules::restarts::old_file::{SHOW_OLD_FILE, start_without};
-use crate::rules::restarts::outages::CHOOSE_DIRECTION;
 use crate::rules::restarts::permission::gate_restart;
 
 pub(crate) fn step_by_start(view: &ClusterView<'_>, node: Subject) -> Option<&'static Step> {
@@ -75,18 +75,29 @@ pub(crate) fn with_safe_starts(actions: Vec<Action>, evaluator: &Evaluator<'_>) 
         RemedyKind::Start => {
             repairs_before(&action.nodes, evaluator).unwrap_or_else(|| with_old_files(action, evaluator))
         }
-        // One of the two directions is the start of the controllers.
-        _ if action.id == CHOOSE_DIRECTION.id => {
-            let controllers = Controllers.resolve(&evaluator.view);
-            [
-                repairs_before(&controllers, evaluator).unwrap_or_default(),
-                vec![action],
-            ]
-            .concat()
-        }
         _ => vec![action],
     };
-    actions.into_iter().flat_map(replace).collect()
+    let has_start = actions.iter().any(|action| action.kind == RemedyKind::Start);
+    let first = if has_start {
+        None
+    } else {
+        repairs_of_interruption(evaluator)
+    };
+    first
+        .into_iter()
+        .flatten()
+        .chain(actions.into_iter().flat_map(replace))
+        .collect()
+}
+
+/// A person who chooses between a rollback and the start of the controllers must know why they have exited.
+fn repairs_of_interruption(evaluator: &Evaluator<'_>) -> Option<Vec<Action>> {
+    let view = &evaluator.view;
+    let (znodes, _) = znodes(view, "/migration").ok()?;
+    if !znodes.is_migration_interrupted() || view.live_leader().is_ok() {
+        return None;
+    }
+    repairs_before(&Controllers.resolve(view), evaluator)
 }
 
 /// The brokers work without the controllers until the metadata migration, so these can wait for the repairs.
