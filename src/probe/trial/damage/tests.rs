@@ -123,7 +123,8 @@ impl Disk {
 
 #[test]
 fn stopped_node_needs_whole_logs_and_files_that_parse() {
-    let cases: [(fn(&Disk), &str); 22] = [
+    type Damage = fn(&Disk);
+    let cases: [(Damage, &str); 22] = [
         (|_| (), ""),
         (|it| it.rename("a/orders-0", "b/orders-0"), ""),
         (|it| it.rename("a/orders-0", "a/orders-0.0123abcd-delete"), ""),
