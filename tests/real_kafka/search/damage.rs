@@ -83,7 +83,7 @@ pub(super) fn paths(cluster: &Cluster, node: i32) -> Vec<String> {
         .args([".", "-mindepth", "1", "-printf", "%P\n"]);
     let output = String::from_utf8(find.output().expect("find runs").stdout).expect("a text");
     let mut paths: Vec<String> = output.lines().map(ToOwned::to_owned).collect();
-    paths.retain(|path| !path.ends_with(".tmp") && !path.ends_with(".deleted"));
+    paths.retain(|path| ![".tmp", ".deleted"].iter().any(|suffix| path.ends_with(suffix)));
     paths.sort();
     paths
 }
