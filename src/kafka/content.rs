@@ -60,7 +60,7 @@ pub enum Value {
     /// A checksum of the salt of a SCRAM credential. Kafka sends the salt to every client, and its tools choose a new one
     /// whenever a password is set. Since format 14.
     Salt(u32),
-    /// The value has more than [`TEXT_MAX`] bytes, so only ZooKeeper can have it. Since format 15.
+    /// The value has more than `TEXT_MAX` bytes, so only ZooKeeper can have it. Since format 15.
     TooLong,
     Topic {
         /// `None` before Kafka 2.8 (KIP-516).
