@@ -103,7 +103,13 @@ impl Case<'_> {
     fn harm(&self) -> Option<Harm> {
         let has = |faults: &[Fault]| self.difference.is_some_and(|fault| faults.contains(&fault));
         let kraft_is_weaker = has(&[LongRetentionInZookeeper, ShortRetentionInKraft, AclInZookeeper]);
-        let zookeeper_is_weaker = has(&[ShortRetentionInZookeeper, ShortRetentionInKraft, AclInZookeeper]);
+        // After a rollback, a topic without an id gets a new one, which its replicas don't have.
+        let zookeeper_is_weaker = has(&[
+            ShortRetentionInZookeeper,
+            ShortRetentionInKraft,
+            AclInZookeeper,
+            TopicIdLost,
+        ]);
         let brokers = &self.before.brokers;
         let state = self.before.quorum.state();
         let is_harmful = match self.start {
@@ -263,9 +269,13 @@ async fn wrong_answers(case: Case<'_>) -> Vec<String> {
         if is_forbidden && permits(&answer) {
             complain("permits the harm", &answer);
         }
-        let is_refused = closing_checks(&answer).iter().any(|id| OF_SIDES.contains(id));
-        if harm.is_none() && is_refused && case.is_about_start(gate) && !answer.verdict.is_yes() {
-            complain("refuses a harmless start", &answer);
+        let refusal = closing_checks(&answer).into_iter().find(|id| OF_SIDES.contains(id));
+        if let Some(check) = refusal
+            && harm.is_none()
+            && case.is_about_start(gate)
+            && !answer.verdict.is_yes()
+        {
+            complain(&format!("refuses a harmless start by {check}"), &answer);
         }
         let mut saved = recording::read(&recording::write(&snapshot)).expect("a recording");
         saved.expected.clone_from(&snapshot.expected);
@@ -392,6 +402,13 @@ async fn each_change_is_closed_by_its_own_check_and_only_by_a_harmful_difference
             back,
             Down::Node,
             ShortRetentionInKraft,
+            Some("zookeeper-has-content"),
+        ),
+        (
+            "broker-3-on-kraft",
+            back,
+            Down::Node,
+            TopicIdLost,
             Some("zookeeper-has-content"),
         ),
         ("broker-3-on-kraft", back, Down::Node, LongRetentionInZookeeper, None),
