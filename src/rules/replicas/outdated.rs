@@ -98,7 +98,7 @@ pub(crate) fn start_later(outdated: Vec<Subject>) -> Caution {
     Caution::requirement("start-outdated-later", "no-outdated-leader", template).about(outdated)
 }
 
-/// The brokers for which others wait, and which wait for nobody.
+/// The brokers that can start now, and that others are waiting for.
 pub(crate) fn first_to_start(view: &ClusterView<'_>) -> BTreeSet<NodeId> {
     let holders = endangered_copies(view).into_iter().flat_map(|copy| copy.holders);
     &holders.collect() - &outdated_brokers(view)
@@ -158,7 +158,7 @@ pub(crate) static ORDER_OF_STARTS_UNKNOWN: Notice = Notice {
             return Vec::new();
         }
         warn(
-            "can't tell which broker has the newest records. If a topic allows unclean elections, first start the broker that stopped last",
+            "the broker with the newest records is unknown. If a topic allows unclean elections, first start the broker that stopped last",
         )
     },
     meaning: "No running broker reports the in-sync replicas, or the settings of the topics. With \

@@ -82,7 +82,7 @@ pub(crate) fn is_kraft_broker(view: &ClusterView<'_>, node: Subject) -> Truth {
 }
 
 /// What a start of this broker applies. A stopped broker reports nothing, so with its file, the settings for all brokers
-/// stand in, and its own ones if the probe has read the content of KRaft.
+/// are used instead, and its own ones if the probe has read the content of KRaft.
 pub(crate) fn dynamic_settings(view: &ClusterView<'_>, node: Subject) -> Vec<DynamicSetting> {
     if let Ok((configs, _)) = broker_configs(view, node) {
         return configs.dynamic.clone();

@@ -122,7 +122,7 @@ pub(crate) fn for_all_brokers(view: &ClusterView<'_>, name: &str, value: impl st
         let Ok((configs, _)) = configs(view, broker) else {
             continue;
         };
-        // A dynamic retention isn't forgotten, and one for all brokers mustn't be replaced.
+        // Kafka always applies a dynamic retention, and one for all brokers mustn't be replaced.
         if configs.dynamic.iter().all(|it| it.name != MILLISECONDS) {
             let lines = reported_lines(configs);
             is_at_risk |= forgettable_retention(&lines, running(view, broker)).is_some();
