@@ -48,7 +48,7 @@ impl Change {
             Subject::Controller(id) => vec![
                 (
                     Self::BeginsMigration,
-                    completes_quorum(id, view) || repeats_migration(id, view),
+                    completes_quorum(id, view) || view.controller(id).is_err() && next_leader_migrates_again(view),
                 ),
                 (Self::RewritesZookeeper, rewrites_zookeeper(id, view)),
                 (Self::Finalizes, finalizes(id, view)),
@@ -101,10 +101,10 @@ fn completes_quorum(id: NodeId, view: &ClusterView<'_>) -> bool {
         && all_in_mode(view, BrokerMode::Migration).is_proven()
 }
 
-/// The next leader begins an interrupted metadata migration again.
-fn repeats_migration(id: NodeId, view: &ClusterView<'_>) -> bool {
+/// Whether a metadata migration was interrupted, and no controller leads.
+pub(crate) fn next_leader_migrates_again(view: &ClusterView<'_>) -> bool {
     let is_interrupted = znodes(view, "/migration").is_ok_and(|(znodes, _)| znodes.is_migration_interrupted());
-    is_interrupted && view.controller(id).is_err() && view.live_leader().is_err()
+    is_interrupted && view.live_leader().is_err()
 }
 
 fn leaves_zookeeper(id: NodeId, view: &ClusterView<'_>) -> bool {

@@ -4,7 +4,7 @@ use crate::engine::advice::actions::merge_remedies;
 use crate::engine::changes::{missing_content, obstacles};
 use crate::engine::check_result::CheckResult;
 use crate::engine::evaluator::Evaluator;
-use crate::facts::zookeeper::znodes;
+use crate::facts::change::next_leader_migrates_again;
 use crate::probe::ContentPlan;
 use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::brokers_migrated::RUN_KRAFT;
@@ -78,26 +78,12 @@ pub(crate) fn with_safe_starts(actions: Vec<Action>, evaluator: &Evaluator<'_>) 
         _ => vec![action],
     };
     let has_start = actions.iter().any(|action| action.kind == RemedyKind::Start);
-    let first = if has_start {
-        None
-    } else {
-        repairs_of_interruption(evaluator)
-    };
-    first
-        .into_iter()
-        .flatten()
-        .chain(actions.into_iter().flat_map(replace))
-        .collect()
-}
-
-/// A person who chooses between a rollback and the start of the controllers must know why they have exited.
-fn repairs_of_interruption(evaluator: &Evaluator<'_>) -> Option<Vec<Action>> {
-    let view = &evaluator.view;
-    let (znodes, _) = znodes(view, "/migration").ok()?;
-    if !znodes.is_migration_interrupted() || view.live_leader().is_ok() {
-        return None;
-    }
-    repairs_before(&Controllers.resolve(view), evaluator)
+    // A person who chooses between a rollback and the start of the controllers must know why they have exited.
+    let is_choice = !has_start && next_leader_migrates_again(&evaluator.view);
+    let exited = is_choice.then(|| Controllers.resolve(&evaluator.view));
+    let mut safe = exited.and_then(|it| repairs_before(&it, evaluator)).unwrap_or_default();
+    safe.extend(actions.into_iter().flat_map(replace));
+    safe
 }
 
 /// The brokers work without the controllers until the metadata migration, so these can wait for the repairs.
