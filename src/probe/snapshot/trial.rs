@@ -174,6 +174,8 @@ pub struct Host {
     pub files_changed: BTreeMap<String, bool>,
 }
 
+pub(crate) const METADATA_LOG: &str = "__cluster_metadata-0";
+
 // The names of listeners are in upper case.
 pub(crate) const ZOOKEEPER_STORES: &str = "zookeeper";
 pub(crate) const PROVIDER_FILES: &str = "providers";
@@ -341,6 +343,10 @@ impl DamagedPath {
     /// The last part of the path, such as `TOPIC-INDEX`.
     pub(crate) fn name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
+    }
+
+    pub(crate) fn is_metadata_log(&self) -> bool {
+        self.name() == METADATA_LOG
     }
 }
 

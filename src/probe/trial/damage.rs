@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use serde::de::IgnoredAny;
 
 use super::checkpoints::{self, Checkpoints, Ends, LEADER_EPOCHS, damage_of_file};
-use super::disks::{METADATA_LOG, name};
+use super::disks::name;
 use super::partitions::{TOPIC_ID, partition, subdirectories, topic_id};
 use super::segments::Segments;
 use crate::kafka::server_properties::settings::{Settings, TIERED_STORAGE};
-use crate::probe::snapshot::trial::{Damage, DamagedPath};
+use crate::probe::snapshot::trial::{Damage, DamagedPath, METADATA_LOG};
 
 const QUORUM_STATE: &str = "quorum-state";
 /// The limit for `quorum-state`, in bytes. Kafka writes about 200.

@@ -6,11 +6,9 @@ use std::{fs, io};
 use super::checkpoints::{HIGH_WATERMARKS, RECOVERY_POINTS};
 use super::user::{READ, SEARCH, User, WRITE};
 use crate::kafka::server_properties::{Meta, Obstacle};
-use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage};
+use crate::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, METADATA_LOG};
 
 use rustix::process::{FlockType, fcntl_getlk};
-
-pub(super) const METADATA_LOG: &str = "__cluster_metadata-0";
 
 /// Only reads `meta.properties`, and resolves links.
 pub(super) fn identify(paths: &[&str]) -> Vec<Directory> {

@@ -8,9 +8,10 @@ use std::io::{BufReader, Read};
 use std::iter;
 use std::path::Path;
 
-use super::disks::{METADATA_LOG, entries};
+use super::disks::entries;
 use crate::kafka::protocol::{Batch, Record, batch_size};
 use crate::probe::snapshot::log::{MIGRATION, NONE, PRE_MIGRATION};
+use crate::probe::snapshot::trial::METADATA_LOG;
 
 /// The base offset and the length of a batch.
 const BATCH_PREFIX: usize = 12;

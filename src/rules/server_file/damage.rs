@@ -116,7 +116,7 @@ fn outcome(file: NextFile<'_, '_>, found: &DamagedPath, sources: &Sources<'_>) -
         Damage::Malformed => Some(Outcome::FailsOnFile),
         Damage::Duplicate => Some(Outcome::FailsOnDuplicate),
         Damage::NotRead => (!file.trial.is_running).then_some(Outcome::Unknown),
-        _ if is_metadata_log(found) => outcome_of_metadata(file, found.damage),
+        _ if found.is_metadata_log() => outcome_of_metadata(file, found.damage),
         Damage::Gap | Damage::Shortened if found.is_unassigned => None,
         Damage::Gap if sources.have(found) => Some(Outcome::KeepsGap),
         Damage::Gap | Damage::Shortened if file.trial.is_running && !sources.have(found) => Some(Outcome::HidesRecords),
@@ -127,10 +127,6 @@ fn outcome(file: NextFile<'_, '_>, found: &DamagedPath, sources: &Sources<'_>) -
         Damage::MissingId | Damage::MalformedId if is_replaceable => Some(Outcome::FailsWithCopy),
         Damage::MissingId | Damage::MalformedId => Some(Outcome::LosesId),
     }
-}
-
-pub(super) fn is_metadata_log(found: &DamagedPath) -> bool {
-    found.name() == "__cluster_metadata-0"
 }
 
 /// A node fetches the end of the metadata log from the active controller, but never fills a gap.

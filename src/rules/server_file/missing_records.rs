@@ -11,7 +11,6 @@ use crate::probe::snapshot::Partition;
 use crate::probe::snapshot::trial::{Damage, DirectoryContent, Host};
 use crate::rules::replicas::last_copy::{LastCopy, are_copies_known, last_copies};
 use crate::rules::server_file::NextFile;
-use crate::rules::server_file::damage::is_metadata_log;
 use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::topics::reported::{is_online, reported_topics};
 
@@ -57,7 +56,7 @@ fn incomplete_partitions(file: NextFile<'_, '_>, host: &Host) -> BTreeSet<String
     let damaged = host
         .damaged
         .iter()
-        .filter(|it| !it.is_unassigned && !is_metadata_log(it));
+        .filter(|it| !it.is_unassigned && !it.is_metadata_log());
     let partial = damaged.filter(|it| matches!(it.damage, Damage::Shortened | Damage::Gap));
     names.extend(partial.map(|it| it.name().to_owned()));
     if file.view.probe.topic_ids.was_skipped() {
