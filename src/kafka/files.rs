@@ -95,6 +95,11 @@ pub(crate) fn read_up_to(path: &Path, limit: u64) -> Result<Vec<u8>, String> {
     Ok(bytes)
 }
 
+/// Reads at most `limit` bytes of a text.
+pub(crate) fn read_start(path: &Path, limit: u64) -> io::Result<String> {
+    io::read_to_string(File::open(path)?.take(limit))
+}
+
 pub(crate) fn read_limited(path: &Path) -> Result<Vec<u8>, String> {
     read_up_to(path, LIMIT)
 }

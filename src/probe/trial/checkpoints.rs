@@ -3,10 +3,10 @@
 //! They show what the disk must have without any other node, so also after a power failure.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::path::Path;
 
+use crate::kafka::files::read_start;
 use crate::probe::snapshot::trial::{Damage, DamagedPath};
 
 /// A broker creates these two files in each log directory at its start.
@@ -84,7 +84,7 @@ pub(super) fn damage_of_file(error: &io::Error) -> Option<Damage> {
 
 /// The key and the offset of each entry. A key is a leader epoch, or has the form `TOPIC-INDEX`.
 pub(super) fn read(file: &Path) -> io::Result<Vec<(String, i64)>> {
-    let text = io::read_to_string(File::open(file)?.take(FILE_MAX))?;
+    let text = read_start(file, FILE_MAX)?;
     parse(&text).ok_or_else(|| io::ErrorKind::InvalidData.into())
 }
 

@@ -4,8 +4,7 @@
 //! and its topic ids count, and only if a second look finds the same damage.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::de::IgnoredAny;
@@ -14,6 +13,7 @@ use super::checkpoints::{self, Checkpoints, Ends, LEADER_EPOCHS, damage_of_file}
 use super::disks::name;
 use super::partitions::{TOPIC_ID, partition, subdirectories, topic_id};
 use super::segments::Segments;
+use crate::kafka::files::read_start;
 use crate::kafka::server_properties::settings::{Settings, TIERED_STORAGE};
 use crate::probe::snapshot::trial::{Damage, DamagedPath, METADATA_LOG};
 
@@ -188,7 +188,7 @@ fn has_records(directory: &Path) -> bool {
 }
 
 fn parse_state(file: &Path) -> io::Result<IgnoredAny> {
-    let text = io::read_to_string(File::open(file)?.take(STATE_MAX))?;
+    let text = read_start(file, STATE_MAX)?;
     Ok(serde_json::from_str(&text)?)
 }
 

@@ -1,13 +1,13 @@
 //! Reads the topic ids in the partition directories of a broker.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::{self, Read as _};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::checkpoints::{self, LEADER_EPOCHS};
 use super::disks::{entries, name, segment_bytes};
+use crate::kafka::files::read_start;
 use crate::kafka::model::topics::{AssignedReplica, IdentifiedTopic};
 use crate::kafka::protocol::uuid;
 use crate::probe::snapshot::trial::{DamagedPath, ForeignReplica, Stray};
@@ -136,7 +136,7 @@ fn former_name(name: &str) -> Option<&str> {
 /// Reads the id from `partition.metadata` (`PartitionMetadataFile.java`). Commands contain the id, so it must have the
 /// form of `Uuid.java`.
 pub(super) fn topic_id(directory: &Path) -> io::Result<String> {
-    let text = io::read_to_string(File::open(directory.join(TOPIC_ID))?.take(FILE_MAX))?;
+    let text = read_start(&directory.join(TOPIC_ID), FILE_MAX)?;
     let id = text.lines().find_map(|line| line.strip_prefix("topic_id:"));
     let is_valid = |id: &&str| id.len() == 22 && id.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it));
     let id = id.map(str::trim).filter(is_valid).ok_or(io::ErrorKind::InvalidData)?;
