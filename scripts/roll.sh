@@ -146,10 +146,6 @@ flags_for_host() {
     for flag in $host_flags; do
         echo "$flag"
     done
-    # The gate of this loop requires the soak period, so the hosts need no copy of its proof.
-    if [ "$STEP" = finalized ]; then
-        echo --soak=0
-    fi
 }
 
 # Remembers a flag that the answer of the gate doesn't repeat. A gate refuses a flag that it gets twice.

@@ -103,7 +103,7 @@ pub struct ExplainArgs {
 
 #[derive(Debug, Args)]
 pub struct McpArgs {
-    /// Let the assistant pass --accept and --ignore-topic, which open a gate despite a risk
+    /// Let the assistant take the decisions of a person, such as --accept or a soak period below 24h
     #[arg(long)]
     pub allow_risks: bool,
 }

@@ -101,7 +101,7 @@ pub fn every_check() -> Vec<&'static Check> {
 /// The values of `--accept` that name no node and no flaw.
 pub fn every_waiver() -> impl Iterator<Item = Waiver> {
     /// These belong to an objection, or only state a fact.
-    const WITHOUT_CHECK: [&str; 7] = [
+    const WITHOUT_CHECK: [&str; 8] = [
         "broker-has-session",
         "directories-moved",
         "may-restart",
@@ -109,6 +109,7 @@ pub fn every_waiver() -> impl Iterator<Item = Waiver> {
         "old-clients",
         "restart-anyway",
         "soak-attempt-not-checked",
+        "soak-shortened",
     ];
     let of_checks = every_variant().filter_map(Check::waiver);
     BTreeSet::from_iter(of_checks.chain(WITHOUT_CHECK.map(Waiver::Id))).into_iter()

@@ -426,6 +426,8 @@ pub struct Report {
     pub lacks_flag: bool,
     /// How long the soak period keeps the gate closed at least.
     pub opens_in: Option<Duration>,
+    /// The value of `--soak-receipt` for the gates on other hosts.
+    pub soak_receipt: Option<String>,
     /// Whether the verdict stays unknown, because a response is above a size limit.
     pub is_too_large: bool,
     pub summary: Summary,

@@ -15,14 +15,15 @@ use clap::builder::PossibleValuesParser;
 use crate::cli::args::unattended_flags::UnattendedFlags;
 use crate::cli::args::wait_flags::WaitFlags;
 use crate::cli::config::metrics_endpoints::{MetricsUrls, broker_template, metrics_urls};
-use crate::cli::help::{ADVANCED, CLUSTER, METRICS, OUTPUT, SECURITY, TIMING};
+use crate::cli::help::{ADVANCED, CLUSTER, DECISIONS, METRICS, OUTPUT, SECURITY, TIMING};
 use crate::cli::values::{
     GateArgument, ListedAddress, Override, Selector, cluster_id, duration, gate_argument, listed_address, metric_name,
-    node, node_ids, node_override, pause, pause_or_zero, property, waiver, zookeeper,
+    node, node_ids, node_override, pause, pause_or_zero, property, receipt, waiver, zookeeper,
 };
 use crate::kafka::TargetRelease;
 use crate::probe::snapshot::{MetricName, NodeId, Waiver};
 use crate::probe::{ConnectString, UrlTemplate};
+use crate::questions::migration::soak::receipt::Receipt;
 use crate::questions::{GATES, every_stage};
 
 const WATCH: &str = "Check again every 5 seconds until Ctrl+C, and print a line for each change";
@@ -171,7 +172,7 @@ pub struct StepArgs {
     #[arg(long, hide_short_help = true)]
     pub leaders_back: bool,
     /// Confirm that you stopped the controllers on purpose, after gate rollback said so
-    #[arg(long, hide_short_help = true)]
+    #[arg(long, help_heading = DECISIONS, hide_short_help = true)]
     pub controllers_stopped: bool,
     /// Keep the gate closed if clients couldn't read or write a topic during the restart
     #[arg(long, hide_short_help = true)]
@@ -271,7 +272,7 @@ pub struct ProbeArgs {
     pub broker_metrics: Option<UrlTemplate>,
     /// Keep gate finalized closed until all brokers have run KRaft for this long, such as 72h
     ///
-    /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter. The gate needs this flag or its key, and 0 waives the period.
+    /// The soak period starts with the snapshot in --since, or in soak-proof of the config file. Restarts don't matter. The gate needs this flag or its key. 0 waives the period, unless the config file has one.
     #[arg(long, value_name = "DURATION", help_heading = TIMING, hide_short_help = true, value_parser = pause_or_zero)]
     pub soak: Option<Duration>,
     /// Timeout of the whole command
@@ -287,14 +288,14 @@ pub struct ProbeArgs {
     ///
     /// broker-answers:ID says that this broker is out of service, so its replicas don't count either. For a flaw in
     /// --server-properties, the report adds a code after the id, which covers only that flaw.
-    #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true, value_parser = waiver)]
+    #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = DECISIONS, hide_short_help = true, value_parser = waiver)]
     pub accept: Vec<Waiver>,
     /// Let up to N brokers that share no partition restart at the same time. All hosts must use the same N
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
     #[arg(help_heading = ADVANCED, hide_short_help = true)]
     pub at_once: u16,
     /// Don't check this topic, although the next step can take it offline or lose its records
-    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = ADVANCED, hide_short_help = true)]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = DECISIONS, hide_short_help = true)]
     pub ignore_topic: Vec<String>,
     /// ZooKeeper as in zookeeper.connect, if the address in the nodes' configuration can't be reached from here
     #[arg(
@@ -312,6 +313,12 @@ pub struct ProbeArgs {
     /// Snapshot that records when the soak period started. --snapshot creates it, and only replaces it after a rollback
     #[arg(long, value_name = "FILE", help_heading = ADVANCED, hide_short_help = true)]
     pub soak_proof: Option<PathBuf>,
+    /// Replaces --soak and its proof. roll.sh and the Ansible role pass it from their own gate to the hosts
+    #[arg(long, value_name = "WORD", hide = true, value_parser = receipt)]
+    pub soak_receipt: Option<Receipt>,
+    /// The shortest soak period without an acceptance, if the config file has none. The MCP server passes it
+    #[arg(long, value_name = "DURATION", hide = true, value_parser = pause_or_zero)]
+    pub soak_floor: Option<Duration>,
     /// Timeout of each connection attempt and each request
     ///
     /// With several clusters, the first response of a node must arrive within 2s, unless you set this timeout.

@@ -15,6 +15,8 @@ pub(crate) const TIMING: &str = "Timing";
 pub(crate) const HOOKS: &str = "Hooks";
 pub(crate) const OUTPUT: &str = "Output";
 /// Few clusters need these flags, so they come last.
+/// These flags open a gate on the word of a person, so an assistant only gets them with `mcp --allow-risks`.
+pub(crate) const DECISIONS: &str = "Decisions of a person";
 pub(crate) const ADVANCED: &str = "Advanced";
 
 const GROUPS: [(&str, &[&str]); 3] = [

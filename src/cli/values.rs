@@ -16,6 +16,7 @@ use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
 use crate::probe::snapshot::{Endpoint, FlawCode, Gauge, MetricName, NodeId, Waiver};
 use crate::probe::{Address, ConnectString};
+use crate::questions::migration::soak::receipt::Receipt;
 use crate::questions::{every_variant, every_waiver};
 use crate::text::time::parse_duration;
 
@@ -62,6 +63,11 @@ pub(crate) fn pause_or_zero(text: &str) -> Result<Duration, InvalidValue> {
     } else {
         pause(text)
     }
+}
+
+pub(crate) fn receipt(text: &str) -> Result<Receipt, InvalidValue> {
+    Receipt::parse(text)
+        .ok_or_else(|| InvalidValue(format!("'{text}' is not a receipt that gate finalized has printed")))
 }
 
 /// Whether the text is a positive number without a unit, which a duration reads as seconds.

@@ -1,5 +1,4 @@
-//! The soak period before the migration is finalized. Usually, the config file requires it, so that it applies to all
-//! users.
+//! The soak period before the migration is finalized. That of the config file is a floor for all users.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,27 +8,44 @@ use crate::cli::Command;
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::{self, CliError, error_at, usage_error};
 use crate::cli::usage::Usage;
-use crate::engine::addendum::{Addendum, SoakState};
+use crate::engine::addendum::Addendum;
 use crate::framework::tool_command::{Tool, ToolCommand};
 use crate::probe::snapshot::{Depth, Snapshot};
-use crate::questions::migration::soak::{SoakPeriod, USUAL_PROOF, with_useless_proof, without_period, without_proof};
+use crate::questions::migration::soak::receipt::Receipt;
+use crate::questions::migration::soak::{
+    SoakPeriod, USUAL_PROOF, by_receipt, over, shortened, with_receipt, with_useless_proof, without_period,
+    without_proof,
+};
 use crate::report::exit;
 use crate::report::settings::{Origin, Settings};
+use crate::text::time::exact_duration;
 
 #[derive(Debug, Clone)]
 pub(crate) enum RequiredSoak {
-    /// `--since` has the proof. `renewal` replaces it if it turns out to be stale.
-    Since { period: SoakPeriod, renewal: ToolCommand },
-    /// `soak-proof` names the file. Each answer reads it again, so that a wait notices a new proof.
-    InFile {
-        file: PathBuf,
-        required: Duration,
-        renewal: ToolCommand,
+    Set {
+        chosen: Duration,
+        /// Set if it is longer than `chosen`.
+        floor: Option<Duration>,
+        /// `None` only if `chosen` is 0.
+        proof: Option<Proof>,
     },
     /// No person has chosen a soak period. `save` starts one.
     Missing { save: ToolCommand },
-    /// The operator has waived the soak period with `--soak 0`.
-    Waived,
+}
+
+/// What shows when the period began. `renewal` saves a new snapshot.
+#[derive(Debug, Clone)]
+pub(crate) enum Proof {
+    Since {
+        period: SoakPeriod,
+        renewal: ToolCommand,
+    },
+    /// `soak-proof` names the file. Each answer reads it again, so that a wait notices a new proof.
+    InFile {
+        file: PathBuf,
+        renewal: ToolCommand,
+    },
+    Receipt(Receipt),
 }
 
 /// `None` if no soak period is set. `since` is the recording in `--since`, which takes precedence.
@@ -38,30 +54,33 @@ pub(crate) fn required(
     since: Option<(&Path, &Snapshot)>,
     settings: &Settings,
 ) -> Result<Option<RequiredSoak>, CliError> {
-    let Some(required) = args.soak else { return Ok(None) };
-    if required.is_zero() {
-        return Ok(Some(RequiredSoak::Waived));
-    }
-    if let Some((file, recorded)) = since {
-        let period = SoakPeriod::since(recorded, required).map_err(|reason| Usage::invalid("since", reason))?;
-        return Ok(Some(RequiredSoak::Since {
-            period,
-            renewal: save_command(file, settings),
-        }));
-    }
-    let origin = settings.origin("soak");
-    let Some(file) = &args.soak_proof else {
-        let message = format!(
-            "{} needs soak-proof, the snapshot that records when the soak period started",
-            origin.name("soak")
-        );
-        return Err(error_at(origin, message));
+    let Some(chosen) = args.soak_receipt.map(|it| it.required).or(args.soak) else {
+        return Ok(None);
     };
-    Ok(Some(RequiredSoak::InFile {
-        file: file.clone(),
-        required,
-        renewal: save_command(file, settings),
-    }))
+    let floor = settings
+        .soak_in_file
+        .or(args.soak_floor)
+        .filter(|floor| *floor > chosen);
+    let proof = match (args.soak_receipt, since, &args.soak_proof) {
+        (Some(receipt), ..) => Some(Proof::Receipt(receipt)),
+        _ if chosen.is_zero() && floor.is_none() => None,
+        (_, Some((file, recorded)), _) => Some(Proof::Since {
+            period: SoakPeriod::since(recorded, chosen).map_err(|reason| Usage::invalid("since", reason))?,
+            renewal: save_command(file, settings),
+        }),
+        (.., Some(file)) => Some(Proof::InFile {
+            file: file.clone(),
+            renewal: save_command(file, settings),
+        }),
+        _ if chosen.is_zero() => None,
+        _ => {
+            let origin = settings.origin("soak");
+            let name = origin.name("soak");
+            let message = format!("{name} needs soak-proof, the snapshot that records when the soak period started");
+            return Err(error_at(origin, message));
+        }
+    };
+    Ok(Some(RequiredSoak::Set { chosen, floor, proof }))
 }
 
 fn save_command(file: &Path, settings: &Settings) -> ToolCommand {
@@ -82,26 +101,42 @@ impl RequiredSoak {
     }
 
     pub(crate) fn addendum(&self, snapshot: &Snapshot) -> Result<Addendum, CliError> {
+        let (chosen, floor, proof) = match self {
+            Self::Set { chosen, floor, proof } => (*chosen, *floor, proof.as_ref()),
+            Self::Missing { save } => return Ok(without_period(snapshot, save.clone())),
+        };
+        let of_chosen = match proof.filter(|_| !chosen.is_zero()) {
+            Some(proof) => proof.addendum(chosen, snapshot)?,
+            None => with_receipt(over(), chosen, None, snapshot),
+        };
+        let Some(floor) = floor else { return Ok(of_chosen) };
+        let of_floor = proof.map(|proof| proof.addendum(floor, snapshot)).transpose()?;
+        let [chosen, floor] = [chosen, floor].map(exact_duration);
+        let clause = format!("the soak period of {chosen} is shorter than the required {floor}");
+        Ok(shortened(clause, of_chosen, of_floor, snapshot))
+    }
+}
+
+impl Proof {
+    fn addendum(&self, required: Duration, snapshot: &Snapshot) -> Result<Addendum, CliError> {
         match self {
-            Self::Since { period, renewal } => period
-                .addendum(snapshot, renewal)
+            Self::Since { period, renewal } => (period.lasting(required).addendum(snapshot, renewal))
                 .map_err(|reason| of_other_cluster("--since", &reason)),
-            Self::InFile {
-                file,
-                required,
-                renewal,
-            } => match read_proof(file, *required) {
+            Self::InFile { file, renewal } => match read_proof(file, required) {
                 Ok(period) => period
                     .addendum(snapshot, renewal)
                     .map_err(|reason| of_other_cluster("soak-proof", &reason)),
                 Err(reason) if file.exists() => Ok(with_useless_proof(&reason, renewal.clone())),
-                Err(reason) => Ok(without_proof(&reason, renewal.clone())),
+                Err(reason) => Ok(with_receipt(
+                    without_proof(&reason, renewal.clone()),
+                    required,
+                    None,
+                    snapshot,
+                )),
             },
-            Self::Missing { save } => Ok(without_period(snapshot, save.clone())),
-            Self::Waived => Ok(Addendum {
-                soak: Some(SoakState::Over),
-                ..Addendum::default()
-            }),
+            Self::Receipt(receipt) => {
+                by_receipt(*receipt, required, snapshot).map_err(|reason| Usage::invalid("soak-receipt", reason).into())
+            }
         }
     }
 }

@@ -1,6 +1,7 @@
 //! What doesn't come from the checks of a question: the soak period, `--since` and old clients.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use crate::engine::check_result::{CheckResult, finding};
 use crate::engine::reliance::Reliance;
@@ -22,6 +23,7 @@ use crate::rules::migration::remedies::ACCEPT_RISK;
 pub struct Addendum {
     pub(crate) objections: Vec<Objection>,
     pub(crate) soak: Option<SoakState>,
+    pub(crate) soak_receipt: Option<String>,
     pub(crate) warnings: Vec<Warning>,
     pub(crate) comparisons: Vec<Comparison>,
 }
@@ -31,9 +33,18 @@ impl Addendum {
     pub fn and(mut self, other: Self) -> Self {
         self.objections.extend(other.objections);
         self.soak = self.soak.or(other.soak);
+        self.soak_receipt = self.soak_receipt.or(other.soak_receipt);
         self.warnings.extend(other.warnings);
         self.comparisons.extend(other.comparisons);
         self
+    }
+
+    /// How long the soak period keeps the gate closed at least.
+    pub(super) fn opens_in(&self, now: Timestamp) -> Option<Duration> {
+        match self.soak {
+            Some(SoakState::Until(end)) if !self.objections.is_empty() => Some(end.since(now)),
+            _ => None,
+        }
     }
 
     /// Moves the objections that a person has accepted to `reliance`. No warning repeats an objection that remains.
@@ -107,27 +118,34 @@ impl Objection {
         advice: &'static str,
         view: &ClusterView<'_>,
     ) -> Vec<Self> {
-        let waiver = Waiver::Id(notice.id);
+        let object = |text: WarningText| Self::acceptable(notice.id, notice.id, status, text.clause, loss, advice);
+        let texts = (notice.find)(view, Occasion::default());
+        texts.into_iter().map(object).collect()
+    }
+
+    /// Closes an open gate until a person accepts `waiver`. The finding has `id`.
+    pub(crate) fn acceptable(
+        id: &'static str,
+        waiver: &'static str,
+        status: FindingStatus,
+        clause: String,
+        loss: Loss,
+        advice: &'static str,
+    ) -> Self {
         // A `Question` can't name the snapshots and files of the command, so the action prints no command.
         let mut action = Action {
             refers_to: None,
-            ..Action::plain(&ACCEPT_RISK.worded(advice)).with("ids", waiver.to_string())
+            ..Action::plain(&ACCEPT_RISK.worded(advice)).with("ids", waiver)
         };
         action.accept(loss);
-        let object = |text: WarningText| {
-            let finding = Finding {
-                says_unknown: status == FindingStatus::Unknown,
-                ..finding(notice.id, status, Subject::Cluster, text.clause)
-            };
-            Self {
-                waiver: Some(waiver),
-                ..Self::new(finding, Severity::Error, action.clone(), Weight::Last)
-            }
+        let finding = Finding {
+            says_unknown: status == FindingStatus::Unknown,
+            ..finding(id, status, Subject::Cluster, clause)
         };
-        (notice.find)(view, Occasion::default())
-            .into_iter()
-            .map(object)
-            .collect()
+        Self {
+            waiver: Some(Waiver::Id(waiver)),
+            ..Self::new(finding, Severity::Error, action, Weight::Last)
+        }
     }
 
     /// Whether the objection affects the answer, given the `verdict` of the checks.

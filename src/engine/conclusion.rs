@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use crate::engine::addendum::{Addendum, Objection, SoakState, Weight};
+use crate::engine::addendum::{Addendum, Objection, Weight};
 use crate::engine::advice::actions::pass_on_waivers;
 use crate::engine::advice::last_resort::{await_step, solve};
 use crate::engine::advice::missing_flag::add_flag;
@@ -308,7 +308,8 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         reliance,
     } = conclusion;
     let view = &case.evaluator.view;
-    let is_about_health = case.coverage.has_health && !matches!(case.question.kind, QuestionKind::Gate(_));
+    let is_gate = matches!(case.question.kind, QuestionKind::Gate(_));
+    let is_about_health = case.coverage.has_health && !is_gate;
     let impact = is_about_health.then(|| Impact::of(view));
     if let Some(impact) = &impact {
         blame(&mut problems, impact, &case.outages);
@@ -326,10 +327,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
     let mut deciding = case.results.iter().filter(|it| it.closes_gate());
     let is_too_large = deciding.any(|it| it.error_kind() == Some(ErrorKind::TooLarge));
     let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
-    let opens_in = match addendum.soak {
-        Some(SoakState::Until(end)) if !addendum.objections.is_empty() => Some(end.since(view.probe.ended)),
-        _ => None,
-    };
+    let opens_in = addendum.opens_in(view.probe.ended);
     let accepted = reliance.acceptances();
     let warnings = [
         lasting_warnings(&case, verdict),
@@ -362,6 +360,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         access_denied: verdict == Verdict::Unknown && is_denied && addendum.objections.is_empty(),
         lacks_flag,
         opens_in,
+        soak_receipt: addendum.soak_receipt.filter(|_| is_gate),
         is_too_large,
         summary,
         nodes: inquiry.nodes(&case),

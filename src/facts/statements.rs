@@ -90,6 +90,11 @@ pub(crate) fn are_clients_checked(view: &ClusterView<'_>) -> bool {
     states(view, Waiver::Id("old-clients"))
 }
 
+/// Whether the soak period of the question counts, although the config file has a longer one.
+pub(crate) fn may_shorten_soak(view: &ClusterView<'_>) -> bool {
+    states(view, Waiver::Id("soak-shortened"))
+}
+
 /// Whether a person has accepted this flaw of the next file under the id of this check, or of any check if it is `None`.
 pub(crate) fn is_flaw_accepted(view: &ClusterView<'_>, of_check: Option<&str>, flaw: FlawCode) -> bool {
     view.accepted.waivers().any(|waiver| match waiver {

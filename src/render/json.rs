@@ -133,6 +133,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
         next_actions: report.actions.iter().map(|it| action::action(it, Wording::of(report))).collect::<Vec<_>>(),
         assumptions: report.assumptions.iter().map(assumption).collect::<Vec<_>>(),
         accepted: report.accepted.iter().map(ToString::to_string).collect::<Vec<_>>(),
+        soak_receipt: &report.soak_receipt,
         warnings: notes(&report.warnings),
         wait: report.wait.map(|WaitSummary { ended_by, probes, elapsed, stable }| object! {
             ended_by: ended_by.word(),

@@ -119,6 +119,7 @@ fn flags_for_other_hosts(report: &Report) -> Vec<String> {
     for topic in &connection.ignored_topics {
         values.push(("ignore-topic", topic.clone()));
     }
+    values.extend(report.soak_receipt.clone().map(|it| ("soak-receipt", it)));
     values.push(("at-once", question.at_once.unwrap_or(1).to_string()));
     values.retain(|(_, value)| is_word(value));
 

@@ -4,6 +4,7 @@
 mod tests;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use serde::Serialize;
 
@@ -49,6 +50,8 @@ pub struct Settings {
     pub is_one_of_several: bool,
     /// How many clusters the command then checks at the same time.
     pub clusters_at_once: usize,
+    /// The soak period of the config file, even if a flag or a variable sets another one.
+    pub soak_in_file: Option<Duration>,
     /// The warnings about the settings, such as ignored keys and variables.
     pub warnings: Vec<Warning>,
     /// `--config` and `--cluster`, which aren't keys of the config file.

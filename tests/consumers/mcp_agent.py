@@ -87,7 +87,7 @@ async def main(program: str) -> None:
     with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as simulation:
         try:
             assert simulation.stderr and simulation.stderr.readline().startswith("holding")
-            async with Client(stdio_client(StdioServerParameters(command=program, args=["mcp"]))) as client:
+            async with Client(stdio_client(StdioServerParameters(command=program, args=["mcp", "--allow-risks"]))) as client:
                 agent = Agent(client, simulation)
                 await agent.run()
         finally:

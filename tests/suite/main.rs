@@ -197,6 +197,7 @@ mod cli {
     mod replay;
     mod server_properties;
     pub(crate) mod signals;
+    mod soak;
     mod stopped_nodes;
     mod wait_interrupted;
     mod watch;

@@ -8,7 +8,7 @@ pub(crate) const PROOF: &str = "soak-proof";
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 30] = [
+pub(crate) const FOR_ONE_RUN: [&str; 31] = [
     "restart",
     "skip",
     "leaders-back",
@@ -39,6 +39,7 @@ pub(crate) const FOR_ONE_RUN: [&str; 30] = [
     "alone-since",
     "own-restarts",
     "outages-only",
+    "soak-floor",
 ];
 
 /// If several clusters are selected, only these top-level keys apply to their combined report.
@@ -56,7 +57,7 @@ pub(crate) const FOR_REHEARSE: [&str; 7] = [
 
 /// Returns false for flags that the config file can't set.
 pub(crate) fn is_key(flag: &str) -> bool {
-    let for_environment = ["config", "cluster", "health", "verbose"];
+    let for_environment = ["config", "cluster", "health", "verbose", "soak-receipt"];
     ![&FOR_ONE_RUN[..], &for_environment, &FOR_REHEARSE]
         .concat()
         .contains(&flag)

@@ -14,7 +14,7 @@ use crate::cli::config::keys::{ADDRESS, CONTROLLER_ADDRESS, FOR_ONE_RUN, FOR_REH
 use crate::cli::config::{CliError, config_error, error_at, usage_error};
 use crate::cli::flags::{self, Flag};
 use crate::cli::output_flag::{OutputArgs, parse_output_args_leniently};
-use crate::cli::values::{duration, is_bare_number};
+use crate::cli::values::{duration, is_bare_number, pause_or_zero};
 use crate::cli::{self, Cli, EarlyExit, help, spellings};
 use crate::kafka::files;
 use crate::report::Warning;
@@ -153,6 +153,9 @@ fn merge(
     };
     if !settings.clusters.is_empty() {
         refuse_for_several(flags, settings.clusters.len())?;
+    }
+    if let Some(Value::Text(text)) = values.get("soak") {
+        settings.soak_in_file = pause_or_zero(text).ok();
     }
     for Flag { setting, .. } in unset(flags) {
         if let (Some(value), Some(file)) = (values.remove(&setting.key), &settings.file) {

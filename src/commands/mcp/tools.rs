@@ -1,8 +1,11 @@
 //! The three tools, and the command line for a call. A parameter is the flag of the same name, unless it is handled
 //! here.
 
+use std::env;
+
 use serde_json::{Map, Value, json};
 
+use crate::cli::{self, help::DECISIONS};
 use crate::commands::mcp::snapshots::Snapshots;
 use crate::questions::{GATES, every_stage};
 use crate::rules::health::HEALTH;
@@ -12,8 +15,8 @@ const REPORT: &str = include_str!("report.json");
 const EXPLAIN: &str = "kraft_explain";
 /// The values of `check` that are commands.
 const COMMANDS: [&str; 5] = ["status", HEALTH, "clients", "doctor", "plan"];
-/// The parameters with which a person takes a risk. They need `--allow-risks`.
-const RISKS: [&str; 2] = ["accept", "ignore_topic"];
+/// The shortest soak period that an assistant can choose if no person has configured one.
+const SOAK_MIN: &str = "24h";
 /// The longest wait, in seconds. Clients give up after a minute.
 const WAIT_MAX: u64 = 55;
 
@@ -21,6 +24,8 @@ pub(super) struct Tools {
     definitions: Vec<Value>,
     /// `--config` and `--cluster` of this process.
     selection: Vec<String>,
+    /// The parameters that need `--allow-risks`. Empty with that flag.
+    withheld: Vec<String>,
 }
 
 pub(super) struct Call {
@@ -34,12 +39,13 @@ pub(super) struct Call {
 impl Tools {
     pub(super) fn new(selection: Vec<String>, allows_risks: bool) -> Self {
         let mut definitions: Vec<Value> = serde_json::from_str(TOOLS).unwrap_or_default();
+        let withheld = if allows_risks { Vec::new() } else { decisions() };
         for tool in &mut definitions {
             if let Some(values) = tool.pointer_mut("/inputSchema/properties/check/enum") {
                 *values = checks().collect();
             }
             if let Some(Value::Object(parameters)) = tool.pointer_mut("/inputSchema/properties") {
-                parameters.retain(|name, _| allows_risks || !RISKS.contains(&name.as_str()));
+                parameters.retain(|name, _| !withheld.contains(name));
             }
             let Value::Object(tool) = tool else { continue };
             tool.insert(
@@ -53,7 +59,11 @@ impl Tools {
                 );
             }
         }
-        Self { definitions, selection }
+        Self {
+            definitions,
+            selection,
+            withheld,
+        }
     }
 
     pub(super) fn list(&self) -> &[Value] {
@@ -68,7 +78,7 @@ impl Tools {
     }
 
     pub(super) fn withholds(&self, name: &str) -> bool {
-        RISKS.contains(&name) && self.parameter(name).is_none()
+        self.withheld.iter().any(|it| it == name)
     }
 
     /// Builds the command line for a call. Returns `None` for an unknown tool. The error is a message for the client.
@@ -153,6 +163,10 @@ impl Tools {
             args.extend(["--wait".to_owned(), timeout, "--no-hooks".to_owned()]);
         }
         args.extend(details.then(|| "--findings".to_owned()));
+        if arguments.contains_key("soak") && self.withholds("accept") {
+            let floor = env::var("KRAFT_CHECK_SOAK").ok().filter(|it| !it.is_empty());
+            args.push(format!("--soak-floor={}", floor.as_deref().unwrap_or(SOAK_MIN)));
+        }
         for (name, value) in &arguments {
             args.extend(flags(name, value, snapshots).map_err(|reason| format!("{name}: {reason}"))?);
         }
@@ -170,6 +184,17 @@ impl Tools {
             has_complete_lists,
         })
     }
+}
+
+/// The parameters whose flag opens a gate on the word of a person.
+fn decisions() -> Vec<String> {
+    let mut grammar = cli::grammar();
+    grammar.build();
+    let flags = grammar.get_subcommands().flat_map(clap::Command::get_arguments);
+    let decisions = flags.filter(|flag| flag.get_help_heading() == Some(DECISIONS));
+    decisions
+        .filter_map(|flag| Some(flag.get_long()?.replace('-', "_")))
+        .collect()
 }
 
 fn checks() -> impl Iterator<Item = &'static str> {

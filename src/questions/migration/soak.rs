@@ -1,5 +1,7 @@
 //! The soak period before the migration is finalized.
 
+pub mod receipt;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,9 +10,11 @@ use crate::engine::check_result::{evaluate_subject, finding};
 use crate::engine::coverage::find_warnings;
 use crate::engine::failed_requests::cluster_id;
 use crate::facts::migration_state::has_finalization_begun;
+use crate::facts::statements::may_shorten_soak;
 use crate::facts::view::earlier;
 use crate::probe::snapshot::Timestamp;
 use crate::questions::migration::complete::evaluate;
+use crate::questions::migration::soak::receipt::Receipt;
 use crate::questions::migration::stages::brokers_migrated::BROKERS_MIGRATED;
 use crate::report::action::Action;
 use crate::report::text::{format_age, minute};
@@ -79,20 +83,101 @@ impl SoakPeriod {
             );
             return Ok(with_useless_proof(&reason, renewal.clone()));
         }
-        let required = u64::try_from(self.required.as_millis()).unwrap_or(u64::MAX);
-        let end = Timestamp(self.began.0.saturating_add(required));
-        if view.probe.ended >= end {
-            return Ok(after_end(&view));
-        }
-        let age = format_age(view.probe.ended.since(self.began));
-        let required = format_age(self.required);
-        let reason = format!("all brokers have run KRaft for {age}, and --soak requires {required}");
-        Ok(addendum(
-            SoakState::Until(end),
-            FindingStatus::NotYet,
-            format!("{reason}. Opens on {}", minute(end)),
-        ))
+        let of_period = before_end(self.required, self.began, view.probe.ended).unwrap_or_else(|| after_end(&view));
+        Ok(with_receipt(of_period, self.required, Some(self.began), snapshot))
     }
+
+    #[must_use]
+    pub(crate) fn lasting(&self, required: Duration) -> Self {
+        Self {
+            required,
+            ..self.clone()
+        }
+    }
+}
+
+/// `None` if the period has ended.
+fn before_end(required: Duration, began: Timestamp, now: Timestamp) -> Option<Addendum> {
+    let end = Timestamp(
+        began
+            .0
+            .saturating_add(u64::try_from(required.as_millis()).unwrap_or(u64::MAX)),
+    );
+    let reason = format!(
+        "all brokers have run KRaft for {}, and the soak period lasts {}. Opens on {}",
+        format_age(now.since(began)),
+        format_age(required),
+        minute(end)
+    );
+    (now < end).then(|| addendum(SoakState::Until(end), FindingStatus::NotYet, reason))
+}
+
+pub(crate) fn over() -> Addendum {
+    Addendum {
+        soak: Some(SoakState::Over),
+        ..Addendum::default()
+    }
+}
+
+/// The loop has read the proof, and has ruled out a rollback since then.
+pub(crate) fn by_receipt(receipt: Receipt, required: Duration, snapshot: &Snapshot) -> Result<Addendum, String> {
+    let view = ClusterView::latest(snapshot);
+    if cluster_id(&view).is_some_and(|id| !receipt.is_valid(&id, view.probe.ended)) {
+        return Err("it is from another cluster, or older than a day".to_owned());
+    }
+    Ok(before_end(required, receipt.began, receipt.issued).unwrap_or_else(over))
+}
+
+/// `began` is `None` if nothing proves it.
+pub(crate) fn with_receipt(
+    addendum: Addendum,
+    required: Duration,
+    began: Option<Timestamp>,
+    snapshot: &Snapshot,
+) -> Addendum {
+    let view = ClusterView::latest(snapshot);
+    let now = view.probe.ended;
+    let receipt = cluster_id(&view).map(|id| Receipt::new(required, began.unwrap_or(now), now, &id));
+    Addendum {
+        soak_receipt: receipt.map(|it| it.to_string()),
+        ..addendum
+    }
+}
+
+/// A period below the floor only counts if a person accepts that. `of_floor` is `None` if no proof is named, so that
+/// waiting doesn't help.
+pub(crate) fn shortened(
+    clause: String,
+    of_chosen: Addendum,
+    of_floor: Option<Addendum>,
+    snapshot: &Snapshot,
+) -> Addendum {
+    let status = match of_floor {
+        Some(Addendum {
+            soak: Some(SoakState::Over),
+            ..
+        }) => return of_floor.unwrap_or_default(),
+        Some(_) => FindingStatus::NotYet,
+        None => FindingStatus::Blocked,
+    };
+    let advice = "To finalize before the whole period has passed, repeat this command with --accept {ids}. You can't \
+        roll back from a problem that shows later.";
+    let objection = Objection::acceptable(
+        SOAK_PERIOD,
+        "soak-shortened",
+        status,
+        clause,
+        Loss::Irreversible,
+        advice,
+    );
+    let is_accepted = may_shorten_soak(&ClusterView::latest(snapshot));
+    let mut addendum = if is_accepted {
+        of_chosen
+    } else {
+        of_floor.unwrap_or_default()
+    };
+    addendum.objections.push(objection);
+    addendum
 }
 
 /// The earlier probe of `view` is the proof.
@@ -102,9 +187,8 @@ fn after_end(view: &ClusterView<'_>) -> Addendum {
     let status = FindingStatus::Unknown;
     Addendum {
         objections: Objection::of_notice(&ATTEMPT_NOT_CHECKED, status, Loss::Irreversible, advice, view),
-        soak: Some(SoakState::Over),
         warnings: find_warnings([&ATTEMPT_NOT_CHECKED], Occasion::default(), view),
-        ..Addendum::default()
+        ..over()
     }
 }
 

@@ -110,7 +110,7 @@ fn paste_commands(site: &Site, outcome: &Outcome) {
 fn finalize(site: &Site, run: Runner) {
     // The hosts require a soak period, too, but don't have its proof.
     for name in ["c1", "c2", "c3"] {
-        let settings = "soak = '72h'\nsoak-proof = '/var/lib/kraft-check/soak.json'";
+        let settings = "soak = '5s'\nsoak-proof = '/var/lib/kraft-check/soak.json'";
         site.hosts
             .as_root(name, &format!("echo \"{settings}\" >>/etc/kraft-check/config.toml"));
     }

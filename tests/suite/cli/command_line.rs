@@ -596,6 +596,7 @@ fn long_help_has_every_flag_under_a_heading() {
         "Timing:",
         "Hooks:",
         "Output:",
+        "Decisions of a person:",
         "Advanced:",
     ] {
         assert!(help.lines().any(|line| line == heading), "{heading} {help}");
@@ -612,7 +613,6 @@ fn long_help_has_every_flag_under_a_heading() {
         "--override",
         "--skip",
         "--leaders-back",
-        "--controllers-stopped",
         "--without-interruption",
         "--health",
         "--help",

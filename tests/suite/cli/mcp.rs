@@ -200,8 +200,12 @@ fn mcp_status_leads_with_cause_and_impact() {
 }
 
 pub(super) fn serve(held: &HeldRehearsal) -> Server {
+    serve_with(held, &[])
+}
+
+fn serve_with(held: &HeldRehearsal, flags: &[&str]) -> Server {
     let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
-    Server::with(Host::with(&config), &[])
+    Server::with(Host::with(&config), flags)
 }
 
 #[test]
@@ -221,8 +225,7 @@ fn only_an_operator_lets_mcp_accept_a_loss() {
         );
         action
     };
-    let config = std::fs::read_to_string(held.host.path("work/kraft-check.toml")).expect("a config file");
-    let mut trusted = Server::with(Host::with(&config), &["--allow-risks"]);
+    let mut trusted = serve_with(&held, &["--allow-risks"]);
     let call = acceptance(&mut trusted)["refers_to_check"].take();
     let open = trusted.call("kraft_check", &call)["structuredContent"].take();
     assert_eq!(open["verdict"], "open", "{open}");
@@ -234,7 +237,11 @@ fn only_an_operator_lets_mcp_accept_a_loss() {
         action["refers_to_check"].is_null() && action["needs_shell"].to_string().contains("--accept"),
         "{action}"
     );
-    for arguments in [call, json!({ "check": "gate:rollback", "ignore_topic": ["orders"] })] {
+    for arguments in [
+        call,
+        json!({ "check": "gate:rollback", "ignore_topic": ["orders"] }),
+        json!({ "check": "gate:rollback", "controllers_stopped": true }),
+    ] {
         let refusal = server.call("kraft_check", &arguments);
         assert!(
             refusal["isError"] == true && refusal.to_string().contains("--allow-risks"),
@@ -285,7 +292,7 @@ fn next_action(server: &mut Server, question: &Value) -> Value {
 #[test]
 fn agent_finishes_a_migration_with_only_the_fields_of_mcp_results() {
     let mut held = HeldRehearsal::at("nothing-begun", "--brokers 2 --controllers 1");
-    let mut server = serve(&held);
+    let mut server = serve_with(&held, &["--allow-risks"]);
     let flag = "zookeeper.metadata.migration.enable";
     let mut action = next_action(&mut server, &json!({ "check": "status" }));
     while action["config"].is_object() {
@@ -316,9 +323,26 @@ fn agent_finishes_a_migration_with_only_the_fields_of_mcp_results() {
 }
 
 #[test]
-fn precondition_of_the_finalization_has_the_soak_period_of_its_question() {
+fn assistant_chooses_no_soak_period_below_a_day() {
     let held = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2 --controllers 1");
     let mut server = serve(&held);
+    server.call("kraft_check", &json!({ "check": "health", "wait_seconds": 55 }));
+    server.call("kraft_status", &json!({ "snapshot": "proof" }));
+    for (soak, since, verdict) in [("0", None, "blocked"), ("1ms", Some("proof"), "not_yet")] {
+        let answer = server.call(
+            "kraft_check",
+            &json!({ "check": "gate:finalized", "soak": soak, "since": since }),
+        );
+        assert_eq!(answer["structuredContent"]["verdict"], verdict, "{answer}");
+        assert!(answer.to_string().contains("shorter than the required 1d"), "{answer}");
+    }
+    server.end();
+}
+
+#[test]
+fn precondition_of_the_finalization_has_the_soak_period_of_its_question() {
+    let held = HeldRehearsal::at("broker-2-on-kraft", "--brokers 2 --controllers 1");
+    let mut server = serve_with(&held, &["--allow-risks"]);
     server.call("kraft_check", &json!({ "check": "health", "wait_seconds": 55 }));
     server.call("kraft_status", &json!({ "snapshot": "proof" }));
     for question in [
@@ -349,10 +373,6 @@ fn mcp_errors_name_the_parameters_of_the_tool() {
         (
             json!({ "check": "gate:remove-broker" }),
             "gate remove-broker needs one broker, such as 4, in the parameter node",
-        ),
-        (
-            json!({ "check": "gate:finalized", "controllers_stopped": true }),
-            "controllers_stopped is only for gate rollback",
         ),
         (
             json!({ "check": "health", "to": "4.4" }),

@@ -29,8 +29,10 @@ kraft_soak_args: >-
 kraft_file_args: >-
   {{ kraft_args + kraft_decisions + (['--any-order'] if kraft_any_order | bool else [])
      + (['--without-interruption'] if kraft_without_interruption | bool and kraft_writes_file else []) }}
-# The gate before the turn requires the soak period, so the hosts need no copy of its proof.
-kraft_file_environment: "{{ {'KRAFT_CHECK_SOAK': '0'} if kraft_stage == 'finalized' else {} }}"
+# The gate before the turn has read the proof of the soak period, and its receipt stands for that proof on the hosts.
+kraft_soak_receipt: "{{ (kraft_gate if kraft_is_alone | bool else kraft_plan).report.soak_receipt | default('', true) }}"
+# A preview restarts nothing, and has no such gate.
+kraft_file_environment: "{{ {'KRAFT_CHECK_SOAK': '0'} if kraft_only_tries | bool else {'KRAFT_CHECK_SOAK_RECEIPT': kraft_soak_receipt} }}"
 kraft_diagnosis: >-
   To find the cause, run this on {{ inventory_hostname }}:
   sudo kraft-check status --server-properties {{ ([kraft_properties] + kraft_args) | map('quote') | join(' ') }}
