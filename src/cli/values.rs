@@ -14,7 +14,7 @@ use crate::framework::check::Check;
 use crate::kafka::TargetRelease;
 use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
-use crate::probe::snapshot::{Endpoint, FlawCode, Gauge, MetricName, NodeId, Waiver};
+use crate::probe::snapshot::{Endpoint, Gauge, MetricName, NodeId, ShortCode, Waiver};
 use crate::probe::{Address, ConnectString};
 use crate::questions::migration::soak::receipt::Receipt;
 use crate::questions::{every_variant, every_waiver};
@@ -201,12 +201,12 @@ pub fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
     if let Some(check) = every_variant().filter(has_flaws).find(|check| check.id == id)
         && (node.is_some() || whole.is_none())
     {
-        let code = node.and_then(FlawCode::parse).ok_or_else(|| {
+        let code = node.and_then(ShortCode::parse).ok_or_else(|| {
             InvalidValue(format!(
                 "'{text}' needs the code that the gate prints, such as {id}:3fa9c1"
             ))
         })?;
-        return Ok(Waiver::Flaw { check: check.id, code });
+        return Ok(Waiver::Coded { check: check.id, code });
     }
     let Some(waiver) = whole else {
         return Err(InvalidValue(format!(

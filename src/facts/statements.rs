@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::facts::proposal::Stop;
 use crate::facts::view::ClusterView;
-use crate::probe::snapshot::{FlawCode, NodeId, Waiver};
+use crate::probe::snapshot::{NodeId, ShortCode, Waiver};
 
 fn states(view: &ClusterView<'_>, waiver: Waiver) -> bool {
     view.accepted.covering(waiver).is_some()
@@ -96,9 +96,9 @@ pub(crate) fn may_shorten_soak(view: &ClusterView<'_>) -> bool {
 }
 
 /// Whether a person has accepted this flaw of the next file under the id of this check, or of any check if it is `None`.
-pub(crate) fn is_flaw_accepted(view: &ClusterView<'_>, of_check: Option<&str>, flaw: FlawCode) -> bool {
+pub(crate) fn is_flaw_accepted(view: &ClusterView<'_>, of_check: Option<&str>, flaw: ShortCode) -> bool {
     view.accepted.waivers().any(|waiver| match waiver {
-        Waiver::Flaw { check, code } => code == flaw && of_check.is_none_or(|id| id == check),
+        Waiver::Coded { check, code } => code == flaw && of_check.is_none_or(|id| id == check),
         _ => false,
     })
 }

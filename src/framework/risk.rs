@@ -3,7 +3,7 @@
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::loss::Loss;
-use crate::probe::snapshot::{FlawCode, Waiver};
+use crate::probe::snapshot::{ShortCode, Waiver};
 
 #[derive(Debug, Clone, Copy)]
 pub struct Risk {
@@ -21,7 +21,7 @@ pub struct Risk {
 }
 
 /// Returns the flaws that close the check with this id. Empty if one of them can't be accepted.
-type FindCodes = fn(&ClusterView<'_>, Subject, &'static str) -> Vec<FlawCode>;
+type FindCodes = fn(&ClusterView<'_>, Subject, &'static str) -> Vec<ShortCode>;
 
 /// Which results `--accept` covers. They are distinct, because accepting a doubt must not accept a loss that becomes
 /// known later.

@@ -33,7 +33,7 @@ pub use crate::kafka::{Endpoint, Error, ErrorKind, NodeId};
 pub use crate::probe::snapshot::log::{ControllerRegistration, Listener, MetadataLog, Registration, StateRecord};
 pub use crate::probe::snapshot::metrics::{Gauge, MetricName, Metrics, Sample};
 pub use crate::probe::snapshot::requests::{RequestCount, RequestMetrics, Software};
-pub use crate::probe::snapshot::waiver::{FlawCode, Waiver};
+pub use crate::probe::snapshot::waiver::{ShortCode, Waiver};
 pub use crate::probe::snapshot::znodes::{
     ControllerEpochs, ControllerZnode, FormerZookeeper, MigrationZnode, StateEpoch, Znodes,
 };

@@ -47,7 +47,7 @@ use crate::kafka::server_properties::settings::{
     VOTERS, items, without_listener,
 };
 use crate::kafka::server_properties::variables::Container;
-use crate::probe::snapshot::FlawCode;
+use crate::probe::snapshot::ShortCode;
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::{Cure, Flaw, Standard};
@@ -300,7 +300,7 @@ pub(crate) fn flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> V
 }
 
 /// What a person must accept to get past the flaws of this check. Empty if that is impossible.
-fn codes(view: &ClusterView<'_>, node: Subject, check: &'static str, find: FindFlaws) -> Vec<FlawCode> {
+fn codes(view: &ClusterView<'_>, node: Subject, check: &'static str, find: FindFlaws) -> Vec<ShortCode> {
     let flaws = NextFile::of(view, node).map_or_else(Vec::new, |file| file.for_check(check).flaws(find));
     if flaws.iter().any(|flaw| flaw.is_final) {
         return Vec::new();

@@ -69,7 +69,7 @@ fn single_flaws(result: &CheckResult, view: &ClusterView<'_>) -> Option<Offer> {
     let check = result.check.id;
     let codes = find_codes(view, result.finding.subject, check);
     (!codes.is_empty()).then(|| Offer {
-        waivers: codes.into_iter().map(|code| Waiver::Flaw { check, code }).collect(),
+        waivers: codes.into_iter().map(|code| Waiver::Coded { check, code }).collect(),
         stake: whole_result(result).map_or(stake, |offer| offer.stake),
         loss: risk.loss,
     })

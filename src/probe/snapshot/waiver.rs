@@ -17,14 +17,14 @@ pub enum Waiver {
     /// The id that a report shows, which is usually that of a check.
     Id(&'static str),
     /// One flaw in the next file of a node.
-    Flaw { check: &'static str, code: FlawCode },
+    Coded { check: &'static str, code: ShortCode },
 }
 
 /// Stands for what a flaw says, so that it stays the same from one question to the next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FlawCode(u32);
+pub struct ShortCode(u32);
 
-impl FlawCode {
+impl ShortCode {
     const DIGITS: usize = 6;
 
     pub(crate) fn of(text: &str) -> Self {
@@ -39,7 +39,7 @@ impl FlawCode {
     }
 }
 
-impl fmt::Display for FlawCode {
+impl fmt::Display for ShortCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:0digits$x}", self.0, digits = Self::DIGITS)
     }
@@ -50,7 +50,7 @@ impl Waiver {
         match self {
             Self::BrokerAnswers(_) => "broker-answers",
             Self::ControllerAnswers(_) => "controller-answers",
-            Self::Id(id) | Self::Flaw { check: id, .. } => id,
+            Self::Id(id) | Self::Coded { check: id, .. } => id,
         }
     }
 
@@ -70,7 +70,7 @@ impl fmt::Display for Waiver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BrokerAnswers(Some(node)) | Self::ControllerAnswers(Some(node)) => write!(f, "{}:{node}", self.id()),
-            Self::Flaw { check, code } => write!(f, "{check}:{code}"),
+            Self::Coded { check, code } => write!(f, "{check}:{code}"),
             _ => f.write_str(self.id()),
         }
     }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::kafka::server_properties::settings::{ADDED, place};
-use crate::probe::snapshot::FlawCode;
+use crate::probe::snapshot::ShortCode;
 use crate::rules::prelude::*;
 
 /// A reason why the node wouldn't work, with the lines that correct it.
@@ -115,12 +115,12 @@ impl Flaw {
     }
 
     /// The code is the same if the line moves, as it does from one step to the next.
-    pub(super) fn code(&self) -> FlawCode {
+    pub(super) fn code(&self) -> ShortCode {
         let parts = self.clause.split("line ");
         let text: String = parts
             .map(|it| it.trim_start_matches(|c: char| c.is_ascii_digit()))
             .collect();
-        FlawCode::of(&format!("{text}\n{}", self.value.as_deref().unwrap_or_default()))
+        ShortCode::of(&format!("{text}\n{}", self.value.as_deref().unwrap_or_default()))
     }
 
     pub(super) fn changes_lines(&self) -> bool {

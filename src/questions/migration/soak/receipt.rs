@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::probe::snapshot::{FlawCode, Timestamp};
+use crate::probe::snapshot::{ShortCode, Timestamp};
 
 /// A loop asks its own gate before each restart. An older receipt could be from before a rollback.
 const LIFETIME: Duration = Duration::from_hours(24);
@@ -15,12 +15,12 @@ pub struct Receipt {
     pub(super) began: Timestamp,
     pub(super) issued: Timestamp,
     /// Ties the other fields to the cluster.
-    code: FlawCode,
+    code: ShortCode,
 }
 
 impl Receipt {
     pub(super) fn new(required: Duration, began: Timestamp, issued: Timestamp, cluster_id: &str) -> Self {
-        let code = FlawCode::of(&format!(
+        let code = ShortCode::of(&format!(
             "{} {} {} {cluster_id}",
             required.as_millis(),
             began.0,
@@ -44,7 +44,7 @@ impl Receipt {
             required: Duration::from_millis(required.parse().ok()?),
             began: Timestamp(began.parse().ok()?),
             issued: Timestamp(issued.parse().ok()?),
-            code: FlawCode::parse(code)?,
+            code: ShortCode::parse(code)?,
         })
     }
 }
