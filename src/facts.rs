@@ -18,6 +18,7 @@ pub mod identity;
 pub mod leader;
 pub mod leadership;
 pub mod life;
+pub mod listed;
 pub mod log;
 pub mod memo;
 pub mod migration_state;
@@ -50,6 +51,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::facts::evidence::{Evidence, Source};
+use crate::facts::listed::Listed;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
@@ -71,6 +73,8 @@ pub struct Measurement<T> {
     pub examples: Vec<String>,
     /// All topics behind the value.
     pub topics: BTreeSet<Arc<str>>,
+    /// Set if an acceptance of this value needs a code.
+    pub listed: Option<Arc<Listed>>,
 }
 
 impl<T> Measurement<T> {
@@ -81,6 +85,14 @@ impl<T> Measurement<T> {
             evidence: evidence.into(),
             examples: Vec::new(),
             topics: BTreeSet::new(),
+            listed: None,
+        }
+    }
+
+    pub(crate) fn listing(self, listed: Listed) -> Self {
+        Self {
+            listed: Some(Arc::new(listed)),
+            ..self
         }
     }
 
@@ -106,6 +118,15 @@ impl Measurement<u64> {
     pub(crate) fn count(items: &[impl ToString], evidence: impl Into<Option<Evidence>>) -> Self {
         let count = u64::try_from(items.len()).unwrap_or(u64::MAX);
         Self::new(count, evidence).with_examples(items.iter().map(ToString::to_string))
+    }
+
+    /// Like [`Self::count`], for items that a person can give up. The acceptance only covers the items with these keys.
+    pub(crate) fn losses<I: ToString, K: ToString>(
+        items: &[I],
+        key: impl Fn(&I) -> K,
+        evidence: impl Into<Option<Evidence>>,
+    ) -> Self {
+        Self::count(items, evidence).listing(Listed::new(items.iter().map(key), items))
     }
 }
 

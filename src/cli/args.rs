@@ -286,8 +286,8 @@ pub struct ProbeArgs {
     pub snapshot: Option<PathBuf>,
     /// Waive the finding with this id, after you have checked it yourself. A report says if that is possible
     ///
-    /// broker-answers:ID says that this broker is out of service, so its replicas don't count either. For a flaw in
-    /// --server-properties, the report adds a code after the id, which covers only that flaw.
+    /// broker-answers:ID says that this broker is out of service, so its replicas don't count either. For a loss, or
+    /// a flaw in --server-properties, the report adds a code after the id, which covers only what the report lists.
     #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = DECISIONS, hide_short_help = true, value_parser = waiver)]
     pub accept: Vec<Waiver>,
     /// Let up to N brokers that share no partition restart at the same time. All hosts must use the same N

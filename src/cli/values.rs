@@ -10,7 +10,6 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::facts::subject::{Member, Subject};
-use crate::framework::check::Check;
 use crate::kafka::TargetRelease;
 use crate::kafka::client_properties::{config_providers, keys};
 use crate::kafka::security::secret::MASK;
@@ -193,20 +192,16 @@ pub(crate) fn gate_argument(text: &str) -> Result<GateArgument, InvalidValue> {
     node(text).map(GateArgument::Node)
 }
 
-/// Parses `ID`, `ID:NODE` for a waiver that can name a node, or `ID:CODE` for one flaw of a file.
+/// Parses `ID`, `ID:NODE` for a waiver that can name a node, or `ID:CODE`. A missing or an old code isn't a mistake in
+/// the command: it has no effect, and the gate prints the right one.
 pub fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
     let (id, node) = text.split_once(':').map_or((text, None), |(id, node)| (id, Some(node)));
-    let whole = every_waiver().find(|waiver| waiver.id() == id);
-    let has_flaws = |check: &&Check| check.risk.is_some_and(|risk| risk.flaws.is_some());
-    if let Some(check) = every_variant().filter(has_flaws).find(|check| check.id == id)
-        && (node.is_some() || whole.is_none())
-    {
-        let code = node.and_then(ShortCode::parse).ok_or_else(|| {
-            InvalidValue(format!(
-                "'{text}' needs the code that the gate prints, such as {id}:3fa9c1"
-            ))
-        })?;
-        return Ok(Waiver::Coded { check: check.id, code });
+    let of_checks = every_variant().filter(|it| it.risk.is_some_and(|risk| risk.flaws.is_some()));
+    let whole = every_waiver()
+        .chain(of_checks.map(|it| Waiver::Id(it.id)))
+        .find(|it| it.id() == id);
+    if let (Some(Waiver::Id(check)), Some(code)) = (whole, node.and_then(ShortCode::parse)) {
+        return Ok(Waiver::Coded { check, code });
     }
     let Some(waiver) = whole else {
         return Err(InvalidValue(format!(
@@ -221,7 +216,7 @@ pub fn waiver(text: &str) -> Result<Waiver, InvalidValue> {
             "'{text}' needs the id of one node after a colon, such as {id}:3"
         ))),
         _ if node.is_some() => Err(InvalidValue(format!(
-            "{id} isn't about a node, so omit the colon and the id"
+            "{id} isn't about a node. Copy the value that the gate prints after --accept"
         ))),
         _ => Ok(waiver),
     }

@@ -1,10 +1,12 @@
 //! The result of one check for one subject.
 
 use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::engine::compare::{Outcome, compare};
 use crate::engine::placeholders::fill_finding;
 use crate::facts::is_hidden;
+use crate::facts::listed::Listed;
 use crate::facts::subject::Subject;
 use crate::facts::truth::Truth;
 use crate::facts::view::ClusterView;
@@ -30,6 +32,8 @@ pub(crate) struct CheckResult {
     /// Whether a broker that doesn't respond passed the check before. `None` for any other subject, and for a check
     /// without [`Check::last_known`].
     pub(crate) before_outage: Option<Truth>,
+    /// What an acceptance of this result would cover.
+    pub(crate) listed: Option<Arc<Listed>>,
     /// The value of `--accept` because of which this result is skipped.
     pub(crate) accepted_by: Option<Waiver>,
 }
@@ -65,7 +69,12 @@ impl CheckResult {
 
     /// What a person must accept, so that this result no longer closes the gate.
     pub(crate) fn waiver(&self) -> Option<Waiver> {
-        waiver(self.check, self.finding.status, self.finding.subject)
+        waiver(
+            self.check,
+            self.finding.status,
+            self.finding.subject,
+            self.listed.as_deref(),
+        )
     }
 
     pub(crate) fn error_kind(&self) -> Option<ErrorKind> {
@@ -79,13 +88,17 @@ impl CheckResult {
     }
 }
 
-fn waiver(check: &Check, status: FindingStatus, subject: Subject) -> Option<Waiver> {
+fn waiver(check: &Check, status: FindingStatus, subject: Subject, listed: Option<&Listed>) -> Option<Waiver> {
     let uncovered = match status {
         FindingStatus::Blocked | FindingStatus::NotYet => Covers::Doubt,
         FindingStatus::Unknown => Covers::Failure,
         FindingStatus::Skipped | FindingStatus::Pass => return None,
     };
-    let waiver = check.waiver()?.of_node(subject.id());
+    let whole = check.waiver()?.of_node(subject.id());
+    let waiver = listed.map_or(whole, |it| Waiver::Coded {
+        check: whole.id(),
+        code: it.code,
+    });
     (check.risk?.covers != Some(uncovered)).then_some(waiver)
 }
 
@@ -148,13 +161,17 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
     } else {
         Vec::new()
     };
+    let is_known_to_apply = matches!(applies, Applies::Yes);
     let error = match applies {
         Applies::Yes => outcome.error,
         Applies::No(_) => None,
         Applies::Unknown(_, error) => outcome.error.or(Some(error)),
     };
     let message = with_confirmed_cause(message, &causes, subject);
-    let accepted_by = waiver(check, status, subject).and_then(|waiver| view.accepted.covering(waiver));
+    // A condition that is unknown leaves a mere doubt, whatever the signal lists.
+    let listed = outcome.listed.filter(|_| is_known_to_apply);
+    let accepted_by =
+        waiver(check, status, subject, listed.as_deref()).and_then(|waiver| view.accepted.covering(waiver));
     let status = accepted_by.map_or(status, |_| FindingStatus::Skipped);
     CheckResult {
         finding: Rc::new(Finding {
@@ -177,6 +194,7 @@ pub(crate) fn evaluate_subject(check: &'static Check, view: &ClusterView<'_>, su
         },
         may_hide_danger: false,
         before_outage: before_outage(check, view, subject),
+        listed,
         accepted_by,
     }
 }
@@ -191,10 +209,12 @@ fn before_outage(check: &Check, view: &ClusterView<'_>, subject: Subject) -> Opt
 /// Whether the check applies, and has a failure that no person has accepted. This is cheaper than `evaluate_subject`,
 /// because it words no finding.
 pub(crate) fn fails(check: &Check, view: &ClusterView<'_>, subject: Subject) -> bool {
-    let acceptance = waiver(check, FindingStatus::NotYet, subject).and_then(|waiver| view.accepted.covering(waiver));
-    acceptance.is_none()
-        && matches!(Applies::read(check, view, subject), Applies::Yes)
-        && compare(&check.assertion, view, subject).holds == Some(false)
+    if !matches!(Applies::read(check, view, subject), Applies::Yes) {
+        return false;
+    }
+    let outcome = compare(&check.assertion, view, subject);
+    let waiver = waiver(check, FindingStatus::NotYet, subject, outcome.listed.as_deref());
+    outcome.holds == Some(false) && waiver.and_then(|waiver| view.accepted.covering(waiver)).is_none()
 }
 
 /// Whether the condition of a check holds for a subject.
@@ -325,6 +345,7 @@ pub(crate) fn without_value(
         may_hide_danger: false,
         is_unconfirmed: false,
         before_outage: None,
+        listed: None,
         accepted_by: None,
     }
 }

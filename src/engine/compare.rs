@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crate::facts::assertion::Assertion;
 use crate::facts::evidence::Evidence;
+use crate::facts::listed::Listed;
 use crate::facts::subject::Subject;
 use crate::facts::values::{BrokerMode, ClusterMatch, Millis, QuorumRole, ReportedController, ZkMigrationState};
 use crate::facts::view::ClusterView;
@@ -24,6 +25,7 @@ pub(crate) struct Outcome {
     /// The first few items behind the value, such as ` (a, b and 3 more)`.
     pub(crate) examples: String,
     pub(crate) topics: BTreeSet<Arc<str>>,
+    pub(crate) listed: Option<Arc<Listed>>,
     /// Why the value is unknown.
     pub(crate) error: Option<Error>,
     pub(crate) evidence: Option<Evidence>,
@@ -121,6 +123,7 @@ fn compare_signal<T: ReportValue>(
                 is_hidden: error.is_some_and(|error| is_hidden(error.kind)),
                 evidence: measurement.evidence,
                 topics: measurement.topics,
+                listed: measurement.listed,
             }
         }
         Err(unavailable) => Outcome {

@@ -93,6 +93,7 @@ fn evaluate_guard(guard: &'static Check, last: &ClusterView<'_>, subject: Subjec
             ..finding(guard.id, status, subject, message)
         }),
         check: guard,
+        listed: None,
         before_outage: None,
         accepted_by: None,
         error: is_unknown.then(|| match now.error {

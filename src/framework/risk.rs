@@ -1,9 +1,10 @@
 //! What a person can accept with `--accept`, so that the result of a check no longer counts.
 
+use crate::facts::listed::Listed;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::loss::Loss;
-use crate::probe::snapshot::{ShortCode, Waiver};
+use crate::probe::snapshot::Waiver;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Risk {
@@ -20,8 +21,8 @@ pub struct Risk {
     pub flaws: Option<(FindCodes, &'static str)>,
 }
 
-/// Returns the flaws that close the check with this id. Empty if one of them can't be accepted.
-type FindCodes = fn(&ClusterView<'_>, Subject, &'static str) -> Vec<ShortCode>;
+/// Returns the flaws that close the check with this id, each with its clause. Empty if one of them can't be accepted.
+type FindCodes = fn(&ClusterView<'_>, Subject, &'static str) -> Vec<(Listed, String)>;
 
 /// Which results `--accept` covers. They are distinct, because accepting a doubt must not accept a loss that becomes
 /// known later.

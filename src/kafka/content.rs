@@ -153,6 +153,11 @@ pub const OPERATIONS: [&str; 14] = [
 pub const PERMISSIONS: [&str; 2] = ["Deny", "Allow"];
 
 impl Item {
+    /// The form in a snapshot, which never changes.
+    pub(crate) fn key(&self) -> String {
+        serde_json::to_string(self).unwrap_or_default()
+    }
+
     pub(crate) fn topic(&self) -> Option<&str> {
         match self {
             Self::Topic(topic) | Self::TopicSetting { topic, .. } => Some(topic),

@@ -401,7 +401,7 @@ fn of_check(check: &'static Check) -> Article {
         meaning.push_str(" If the value is unknown, the check is skipped.");
     }
     if let Some(waiver) = check.waiver() {
-        meaning.extend([" A person can waive it with --accept ", waiver.id(), "."]);
+        meaning.extend([" A person can waive it with the printed --accept ", waiver.id(), "."]);
     }
     if check.risk.is_some_and(|risk| risk.flaws.is_some()) {
         meaning.push_str(" The gate prints an --accept for each flaw, unless the start could destroy data.");

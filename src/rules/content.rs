@@ -117,7 +117,7 @@ pub const LACKING_IN_ZOOKEEPER: Signal<u64> = signal("number of items that ZooKe
         );
     }
     let topics = lacking_items.iter().filter_map(|difference| difference.item.topic());
-    Ok(Measurement::count(&lacking_items, evidence).with_topics(topics))
+    Ok(Measurement::losses(&lacking_items, |it| it.item.key(), evidence).with_topics(topics))
 });
 
 /// The items in the metadata log that ZooKeeper can't store. `None` if unknown.
@@ -274,7 +274,10 @@ fn has_left_controllers(view: &ClusterView<'_>, broker: &Node) -> bool {
 pub const TOPICS_LACKING_IN_ZOOKEEPER: Signal<u64> =
     signal("number of topics that only the brokers have", |view, _| {
         let lacking = served_topics(view)?.lacking;
-        Ok(Measurement::count(&lacking, zookeeper_content(view)?.1).with_topics(lacking.into_iter().cloned()))
+        Ok(
+            Measurement::losses(&lacking, ToString::to_string, zookeeper_content(view)?.1)
+                .with_topics(lacking.into_iter().cloned()),
+        )
     });
 
 /// The recorded cluster is the reference. What was added since then isn't a difference.

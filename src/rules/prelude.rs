@@ -3,6 +3,7 @@
 pub(crate) use crate::facts::change::Change;
 pub(crate) use crate::facts::data::Data;
 pub(crate) use crate::facts::evidence::Evidence;
+pub(crate) use crate::facts::listed::Listed;
 pub(crate) use crate::facts::node::Life;
 pub(crate) use crate::facts::period::Period;
 pub(crate) use crate::facts::subject::{Subject, join, join_first, list};

@@ -47,7 +47,6 @@ use crate::kafka::server_properties::settings::{
     VOTERS, items, without_listener,
 };
 use crate::kafka::server_properties::variables::Container;
-use crate::probe::snapshot::ShortCode;
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::{Cure, Flaw, Standard};
@@ -159,7 +158,7 @@ impl<'v, 'a> NextFile<'v, 'a> {
     }
 
     fn unaccepted(self, mut flaws: Vec<Flaw>) -> Vec<Flaw> {
-        flaws.retain(|flaw| flaw.is_final || !is_flaw_accepted(self.view, self.check, flaw.code()));
+        flaws.retain(|flaw| flaw.is_final || !is_flaw_accepted(self.view, self.check, flaw.listed().code));
         flaws
     }
 
@@ -280,6 +279,11 @@ impl<'v, 'a> NextFile<'v, 'a> {
         }
     }
 
+    /// What a person gives up with the disk of this node. `kind` and `items` are keys, which never change.
+    fn loss_on_disk(self, kind: &str, items: &[String]) -> Listed {
+        Listed::new([format!("{kind} {}", self.id())].iter().chain(items), items)
+    }
+
     /// A flaw whose repair is this value. In the message, `reason` follows the value.
     fn must_be(self, name: &str, value: impl fmt::Display, reason: &str) -> Flaw {
         self.flaw(name, format!("must be {value}{reason}"))
@@ -300,12 +304,12 @@ pub(crate) fn flaws(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> V
 }
 
 /// What a person must accept to get past the flaws of this check. Empty if that is impossible.
-fn codes(view: &ClusterView<'_>, node: Subject, check: &'static str, find: FindFlaws) -> Vec<ShortCode> {
+fn codes(view: &ClusterView<'_>, node: Subject, check: &'static str, find: FindFlaws) -> Vec<(Listed, String)> {
     let flaws = NextFile::of(view, node).map_or_else(Vec::new, |file| file.for_check(check).flaws(find));
     if flaws.iter().any(|flaw| flaw.is_final) {
         return Vec::new();
     }
-    flaws.iter().map(Flaw::code).collect()
+    flaws.iter().map(|flaw| (flaw.listed(), flaw.to_string())).collect()
 }
 
 /// Counts the flaws, with the first one as the example. The advice lists the others. A doubt makes the count unknown.

@@ -132,7 +132,7 @@ mod verdicts {
         mod damaged_disks;
         mod first_step;
         mod lone_leaders;
-        mod lost_disks;
+        pub(crate) mod lost_disks;
         mod on_host;
         mod one_node;
         mod outdated_replicas;

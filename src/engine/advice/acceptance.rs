@@ -2,6 +2,9 @@
 
 use crate::engine::check_result::CheckResult;
 use crate::engine::problems::add_new;
+use crate::facts::EXAMPLES_MAX;
+use crate::facts::listed::Listed;
+use crate::facts::subject::join_first;
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::znodes;
 use crate::framework::caution::{Caution, Phrase};
@@ -13,6 +16,9 @@ use crate::report::action::{Action, Instruction};
 use crate::report::text::time;
 use crate::rules::migration::remedies::ACCEPT_RISK;
 
+/// A broker can have thousands of partitions. The code still stands for all of them.
+const NAMES_MAX: usize = 100;
+
 const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this command with --accept {ids}.";
 
 /// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
@@ -21,21 +27,27 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
         return None;
     }
     let mut action = Action::plain(&ACCEPT_RISK);
-    for result in results.iter().filter(|it| it.closes_gate()) {
-        let Some(Offer { waivers, stake, loss }) = single_flaws(result, view).or_else(|| whole_result(result)) else {
+    let closing = Vec::from_iter(results.iter().filter(|it| it.closes_gate()));
+    for result in &closing {
+        let Some(Offer { parts, stake, loss }) = single_flaws(result, view).or_else(|| whole_result(result)) else {
             // No acceptance replaces an earlier step, or lifts a blocker without a risk, such as a finalized migration.
             if result.is_step_due() || result.finding.status == FindingStatus::Blocked {
                 return None;
             }
             continue;
         };
+        let is_headline = closing.len() == 1 && parts.len() == 1;
+        for part in &parts {
+            if question.accepted.insert(part.waiver) {
+                action.cautions.extend(part.explain(is_headline));
+            }
+        }
         add_new(&mut action.solves, [result.finding.id]);
         add_new(
             &mut action.cautions,
-            waivers.first().map(|it| warn_of(*it, stake, view)),
+            parts.first().map(|it| warn_of(it.waiver, stake, view)),
         );
         action.accept(loss);
-        question.accepted.extend(waivers);
     }
     if view.proposal.file_of.is_some() {
         // A `Question` can't name the file, so the command that it prints would skip the checks of the file.
@@ -49,15 +61,50 @@ pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view
 
 /// What a person must accept for one result, and what is at stake.
 struct Offer {
-    waivers: Vec<Waiver>,
+    parts: Vec<Part>,
     stake: &'static str,
     loss: Loss,
 }
 
+/// One value of `--accept`, and what it covers.
+struct Part {
+    waiver: Waiver,
+    clause: String,
+    /// The whole list, of which `clause` can name only the first items.
+    names: Vec<String>,
+}
+
+impl Part {
+    /// Says what a code stands for, unless the first line of the answer has said all of it.
+    fn explain(&self, is_headline: bool) -> Option<Caution> {
+        let Waiver::Coded { check, .. } = self.waiver else {
+            return None;
+        };
+        let caution = if self.names.len() > EXAMPLES_MAX {
+            let caution = Caution::repair(check, "{code} covers this: {clause}. The whole list is {names}.");
+            caution.with("names", join_first(&self.names, NAMES_MAX))
+        } else if is_headline {
+            return None;
+        } else {
+            Caution::repair(check, "{code} covers this: {clause}.")
+        };
+        Some(
+            caution
+                .with("code", self.waiver.to_string())
+                .with("clause", &self.clause),
+        )
+    }
+}
+
 fn whole_result(result: &CheckResult) -> Option<Offer> {
     let risk = result.check.risk?;
+    let part = Part {
+        waiver: result.waiver()?,
+        clause: result.finding.text.clone(),
+        names: result.listed.as_ref().map_or_default(|it| it.names.clone()),
+    };
     Some(Offer {
-        waivers: vec![result.waiver()?],
+        parts: vec![part],
         stake: risk.stake?,
         loss: risk.loss,
     })
@@ -67,9 +114,14 @@ fn single_flaws(result: &CheckResult, view: &ClusterView<'_>) -> Option<Offer> {
     let risk = result.check.risk?;
     let (find_codes, stake) = risk.flaws?;
     let check = result.check.id;
-    let codes = find_codes(view, result.finding.subject, check);
-    (!codes.is_empty()).then(|| Offer {
-        waivers: codes.into_iter().map(|code| Waiver::Coded { check, code }).collect(),
+    let to_part = |(Listed { code, names }, clause)| Part {
+        waiver: Waiver::Coded { check, code },
+        clause,
+        names,
+    };
+    let flaws = find_codes(view, result.finding.subject, check);
+    (!flaws.is_empty()).then(|| Offer {
+        parts: flaws.into_iter().map(to_part).collect(),
         stake: whole_result(result).map_or(stake, |offer| offer.stake),
         loss: risk.loss,
     })

@@ -16,11 +16,11 @@ pub enum Waiver {
     ControllerAnswers(Option<NodeId>),
     /// The id that a report shows, which is usually that of a check.
     Id(&'static str),
-    /// One flaw in the next file of a node.
+    /// One flaw in the next file of a node, or the loss of one list of items.
     Coded { check: &'static str, code: ShortCode },
 }
 
-/// Stands for what a flaw says, so that it stays the same from one question to the next.
+/// The start of a digest, which a person can type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ShortCode(u32);
 

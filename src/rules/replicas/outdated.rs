@@ -72,7 +72,11 @@ const OUTDATED_REPLICAS: Signal<u64> = signal("number of outdated replicas that 
         let holders: Vec<Subject> = copy.holders.iter().copied().map(Subject::Broker).collect();
         format!("{} on {}", copy.partition, list(&holders))
     };
-    Ok(Measurement::count(&own.map(describe).collect::<Vec<_>>(), None))
+    let keys = own
+        .clone()
+        .map(|copy| format!("{} {}", node.id().unwrap_or_default(), copy.partition));
+    let names: Vec<String> = own.map(describe).collect();
+    Ok(Measurement::count(&names, None).listing(Listed::new(keys, &names)))
 });
 
 fn is_outdated_in(view: &ClusterView<'_>, copy: &LastCopy<'_>, id: NodeId) -> bool {

@@ -42,7 +42,8 @@ const STRAYS_LISTED: &ManualStep = &ManualStep {
 const REPLACED_PARTITIONS: Signal<u64> = signal("number of stray directories of existing partitions", |view, _| {
     let replaced: Vec<&Stray> = strays(view).filter(|stray| ids_if_replaced(stray).is_some()).collect();
     let paths: Vec<&str> = replaced.iter().map(|stray| &*stray.path).collect();
-    Ok(Measurement::count(&paths, None).with_topics(replaced.iter().map(|stray| stray.topic.clone())))
+    Ok(Measurement::losses(&paths, ToString::to_string, None)
+        .with_topics(replaced.iter().map(|stray| stray.topic.clone())))
 });
 
 fn strays<'a>(view: &ClusterView<'a>) -> impl Iterator<Item = &'a Stray> + use<'a> {

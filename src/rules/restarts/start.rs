@@ -147,7 +147,14 @@ const IS_DISK_UNNEEDED: Signal<bool> = signal("no last in-sync replica", |view, 
         "it has the last in-sync replica of {}, and its disk wasn't read",
         join_first(&partitions, 3)
     );
-    unknown(ErrorKind::NotTried, reason, None)
+    let unread = Measurement {
+        upper: Some((true, Error::new(ErrorKind::NotTried, reason))),
+        ..Measurement::new(false, None)
+    };
+    Ok(unread.listing(Listed::new(
+        partitions.iter().map(|it| format!("{id} {it}")),
+        &partitions,
+    )))
 });
 
 static HAS_UNREAD_DISK: Condition = applies("to a stopped broker, unless the gate reads its disk", |view, node| {

@@ -33,7 +33,10 @@ pub(super) fn judge(file: NextFile<'_, '_>, rule: fn(&Comparison<'_, '_>) -> Vec
     }
     let Some(comparison) = Comparison::of(file) else {
         let flaw = Flaw::new("the node doesn't report its settings, and the file of its last start isn't here");
-        let doubt = flaw.doubt_on_any_host().cure(Cure::ShowFormerFile);
+        let doubt = flaw
+            .keyed(&["unreported"])
+            .doubt_on_any_host()
+            .cure(Cure::ShowFormerFile);
         return Vec::from_iter(file.trial.is_running.then_some(doubt));
     };
     let flaws = rule(&comparison);
@@ -96,7 +99,7 @@ fn flaw(file: NextFile<'_, '_>, weakening: &Weakening<'_>) -> Flaw {
     let Weakening { before, after, .. } = weakening;
     let flaw = Flaw {
         clause: weakening.to_string(),
-        ..file.flaw(after.name, "")
+        ..file.flaw(after.name, "").keyed(&[&weakening.key()])
     };
     if !weakening.is_proven() {
         return flaw.doubt_on_any_host().cure(Cure::WriteValue);

@@ -19,7 +19,7 @@ use crate::rules::topics::reported::degraded_partitions;
 /// How many paths a message names.
 const NAMES_MAX: usize = 3;
 
-/// What a start does with a damaged path, and the repair.
+/// What a start does with a damaged path, and the repair. The names are keys of acceptances.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
     HidesRecords,
@@ -81,8 +81,7 @@ pub(super) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
         let (text, cure) = outcome.text_and_cure();
         let has_command = outcome == Outcome::LosesId && found.iter().all(|it| it.topic_id.is_some());
         Flaw {
-            // The code of the flaw stands for all these paths.
-            value: Some(paths.join(",")),
+            loss: Some(file.loss_on_disk(&format!("{outcome:?}"), &paths)),
             cure: (!has_command).then_some(cure),
             is_doubt: outcome == Outcome::Unknown,
             ..Flaw::new(format!("{}: {text}", join_first(&paths, NAMES_MAX)))

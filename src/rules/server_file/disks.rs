@@ -14,9 +14,11 @@
 //! A disk changes while its node runs, so the node only rebuts the doubt about a directory that couldn't be read.
 
 use std::path::Path;
+use std::slice;
 
 use crate::facts::cluster::trusted_cluster_ids;
 use crate::facts::control::all_running_without_flag;
+use crate::facts::listed::Listed;
 use crate::facts::statements::is_data_moved;
 use crate::facts::zookeeper::znodes;
 use crate::kafka::server_properties::settings::{LOG_DIRS, METADATA_DIR, Mode};
@@ -78,6 +80,10 @@ fn flaw(file: NextFile<'_, '_>, directory: &Directory, rest: &str) -> Flaw {
         METADATA_DIR
     };
     file.flaw(name, format!("names {}, {rest}", directory.path))
+}
+
+fn loss(file: NextFile<'_, '_>, kind: &str, directory: &Directory) -> Listed {
+    file.loss_on_disk(kind, slice::from_ref(&directory.path))
 }
 
 fn lacks_meta(directory: &Directory) -> bool {
@@ -239,7 +245,7 @@ fn identities(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let judge = |directory: &Directory| {
         let flaw = flaw(file, directory, &problem(file, host, directory)?);
         Some(if is_empty(directory) && can_be_refilled(file) {
-            flaw
+            flaw.losing(loss(file, "empty", directory))
         } else {
             flaw.without_way_past()
         })
@@ -475,14 +481,18 @@ fn unread(file: NextFile<'_, '_>) -> Vec<Flaw> {
         );
         return vec![
             file.flaw(file.settings.directories_name(), clause)
+                .losing(file.loss_on_disk("elsewhere", &[]))
                 .doubt()
                 .cure(Cure::NameAddress),
         ];
     }
     let describe = |it: &Directory| match &it.content {
-        DirectoryContent::Obstacle(Obstacle::NotTried(reason)) => {
-            Some(flaw(file, it, &format!("but {reason}")).doubt().cure(Cure::AskOnHost))
-        }
+        DirectoryContent::Obstacle(Obstacle::NotTried(reason)) => Some(
+            flaw(file, it, &format!("but {reason}"))
+                .losing(loss(file, "unread", it))
+                .doubt()
+                .cure(Cure::AskOnHost),
+        ),
         _ => None,
     };
     directories(file).filter_map(describe).collect()
@@ -502,11 +512,14 @@ fn missing_data(file: NextFile<'_, '_>) -> Vec<Flaw> {
         .and_then(|log| Some(log.broker(file.id())?.log_dirs.len()))
         .unwrap_or_default();
     if let Some(empty) = directories(file).find(|directory| is_empty(directory)) {
-        return vec![flaw(file, empty, "which has no data, so it is new or misspelled").doubt()];
+        let flaw = flaw(file, empty, "which has no data, so it is new or misspelled");
+        return vec![flaw.losing(loss(file, "new", empty)).doubt()];
     }
     if file.settings.log_directories().len() < registered {
         let clause = format!("has fewer than the {registered} directories of the last start");
-        return vec![file.flaw(file.settings.directories_name(), clause).doubt()];
+        let kept = Vec::from_iter(directories(file).map(|it| it.path.clone()));
+        let flaw = file.flaw(file.settings.directories_name(), clause);
+        return vec![flaw.losing(file.loss_on_disk("fewer", &kept)).doubt()];
     }
     Vec::new()
 }

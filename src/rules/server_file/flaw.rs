@@ -15,6 +15,8 @@ pub(crate) struct Flaw {
     pub(super) other_file_than: Option<Subject>,
     /// The value that the rule objects to, unless it is a secret.
     pub(super) value: Option<String>,
+    /// What the acceptance of a loss stands for. `None` if the harm can be undone.
+    pub(super) loss: Option<Listed>,
     /// `None` if the running node can't rebut the flaw.
     pub(super) rebutted_by: Option<Standard>,
     /// The settings to write. A value is `None` if only the operator knows it.
@@ -99,6 +101,7 @@ impl Flaw {
             clause: clause.into(),
             other_file_than: None,
             value: None,
+            loss: None,
             rebutted_by: Some(Standard::Proof),
             set: Vec::new(),
             template: None,
@@ -114,13 +117,31 @@ impl Flaw {
         (&self.clause, &self.value) == (&other.clause, &other.value)
     }
 
-    /// The code is the same if the line moves, as it does from one step to the next.
-    pub(super) fn code(&self) -> ShortCode {
-        let parts = self.clause.split("line ");
-        let text: String = parts
-            .map(|it| it.trim_start_matches(|c: char| c.is_ascii_digit()))
-            .collect();
-        ShortCode::of(&format!("{text}\n{}", self.value.as_deref().unwrap_or_default()))
+    /// Without a loss, the code stands for the text. It is the same if the line moves, as it does from one step to the
+    /// next.
+    pub(super) fn listed(&self) -> Listed {
+        self.loss.clone().unwrap_or_else(|| {
+            let parts = self.clause.split("line ");
+            let text: String = parts
+                .map(|it| it.trim_start_matches(|c: char| c.is_ascii_digit()))
+                .collect();
+            Listed {
+                code: ShortCode::of(&format!("{text}\n{}", self.value.as_deref().unwrap_or_default())),
+                names: Vec::new(),
+            }
+        })
+    }
+
+    pub(super) fn losing(self, loss: Listed) -> Self {
+        Self {
+            loss: Some(loss),
+            ..self
+        }
+    }
+
+    /// For a loss that the clause names completely. The keys never change, and are the same on all nodes.
+    pub(super) fn keyed(self, keys: &[&str]) -> Self {
+        self.losing(Listed::new([keys.join("\n")], &[""; 0]))
     }
 
     pub(super) fn changes_lines(&self) -> bool {

@@ -69,7 +69,7 @@ fn rights(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
             AUTHORIZER,
             "is gone, so every user could read, write and change every topic",
         );
-        return vec![flaw.set(AUTHORIZER, Some(class.to_owned()))];
+        return vec![flaw.keyed(&[AUTHORIZER]).set(AUTHORIZER, Some(class.to_owned()))];
     }
     match &file.trial.since_start {
         Some(since_start) => proven_rights(*file, &since_start.gains),
@@ -89,7 +89,10 @@ fn hidden_rights(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
     let Comparison { file, before, .. } = comparison;
     let users = &file.trial.super_users;
     let doubt = |name: &str, clause: String| {
-        let flaw = file.flaw(name, format!("{clause}, and Kafka hides its former value"));
+        let value = if name == SUPER_USERS { key(users) } else { String::new() };
+        let flaw = file
+            .flaw(name, format!("{clause}, and Kafka hides its former value"))
+            .keyed(&["hidden", name, &value]);
         (file.trial.is_running).then(|| flaw.doubt_on_any_host().cure(Cure::ShowFormerFile))
     };
     let of_users = if users.is_empty() {
@@ -111,6 +114,7 @@ fn hidden_rights(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
 
 fn new_super_users(file: NextFile<'_, '_>, users: &BTreeSet<String>) -> Flaw {
     file.flaw(SUPER_USERS, format!("newly gives all rights to {}", all(users)))
+        .keyed(&[SUPER_USERS, &key(users)])
 }
 
 fn open_to_everyone(file: NextFile<'_, '_>) -> Flaw {
@@ -120,16 +124,21 @@ fn open_to_everyone(file: NextFile<'_, '_>) -> Flaw {
     );
     Flaw {
         remove: vec![ALLOW_EVERYONE],
-        ..flaw
+        ..flaw.keyed(&[ALLOW_EVERYONE])
     }
 }
 
 fn new_logins(file: NextFile<'_, '_>) -> Option<Flaw> {
     let users = &file.trial.since_start.as_ref()?.gains.logins;
-    (!users.is_empty()).then(|| Flaw::new(format!("a sasl.jaas.config newly lets {} log in", all(users))))
+    (!users.is_empty()).then(|| {
+        Flaw::new(format!("a sasl.jaas.config newly lets {} log in", all(users))).keyed(&["logins", &key(users)])
+    })
 }
 
-/// The code of an acceptance follows from the text, so the text names every user.
+fn key(users: &BTreeSet<String>) -> String {
+    Vec::from_iter(users.iter().map(String::as_str)).join("\n")
+}
+
 fn all(users: &BTreeSet<String>) -> String {
     join_first(&users.iter().cloned().collect::<Vec<_>>(), usize::MAX)
 }
@@ -196,7 +205,15 @@ fn listeners(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
         let exposure = (leaves_host && next.is_open()).then_some("newly accepts other hosts, and requires no login");
         Barrier::of(before, &old.name)?.loss(next).or(exposure)
     };
-    let describe = |new: &Listener| Some(Flaw::new(format!("the listener {} {}", new.name, judge(new)?)));
+    let describe = |new: &Listener| {
+        let Barrier {
+            tls,
+            login,
+            certificate,
+        } = Barrier::of(after, &new.name)?;
+        let flaw = Flaw::new(format!("the listener {} {}", new.name, judge(new)?));
+        Some(flaw.keyed(&[LISTENERS, &new.name, &format!("{tls} {login} {certificate}")]))
+    };
     // `file-is-valid` reports a list that only the node can resolve.
     let are_known = [before, after]
         .iter()
@@ -235,6 +252,7 @@ fn rules_of_logins(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
         .collect();
     let describe = |name| {
         file.flaw(name, "changes, so a login can lead to another user's rights")
+            .keyed(&[name, after.value(name).unwrap_or_default()])
             .doubt_on_any_host()
     };
     names.into_iter().map(describe).collect()

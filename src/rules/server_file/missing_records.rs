@@ -4,11 +4,12 @@
 //! leader, and the other brokers delete their copies to match it.
 
 use std::collections::BTreeSet;
+use std::slice;
 
 use crate::facts::statements::is_given_up;
 use crate::facts::subject::{Subject, join_first};
 use crate::probe::snapshot::Partition;
-use crate::probe::snapshot::trial::{Damage, DirectoryContent, Host};
+use crate::probe::snapshot::trial::{Damage, Directory, DirectoryContent, Host};
 use crate::rules::replicas::last_copy::{LastCopy, are_copies_known, last_copies};
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::{Cure, Flaw};
@@ -83,6 +84,7 @@ fn last_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
     let names: Vec<String> = copies.iter().map(|copy| copy.partition.to_string()).collect();
     let flaw = lacks(
         file,
+        "last",
         &names,
         "whose last in-sync replica was here, so other brokers would delete their copies",
     )?;
@@ -104,7 +106,7 @@ fn only_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
         .filter(|it| it.replicas.as_slice() == [file.id()]);
     let missing = own.filter(|it| is_missing(it, host, &incomplete));
     let names: Vec<String> = missing.map(Partition::to_string).collect();
-    lacks(file, &names, "of which no other broker has a copy")
+    lacks(file, "only", &names, "of which no other broker has a copy")
 }
 
 /// While the cluster doesn't show which replicas are the last ones, only a whole disk may start.
@@ -121,16 +123,16 @@ fn unseen_replicas(file: NextFile<'_, '_>, host: &Host) -> Option<Flaw> {
     let mut directories = host.directories.iter();
     let unused = directories.find(|it| it.usage.lacks_checkpoint && log_dirs.contains(&it.path.as_str()));
     let is_incomplete = |path| format!("names {path}, which is new or incomplete, {reason} of a partition");
-    let flaw = lacks(file, &names, &reason)
-        .or_else(|| unused.map(|it| file.flaw(file.settings.directories_name(), is_incomplete(&it.path))))?;
+    let of_directory = |it: &Directory| {
+        let flaw = file.flaw(file.settings.directories_name(), is_incomplete(it.path.clone()));
+        flaw.losing(file.loss_on_disk("unused", slice::from_ref(&it.path)))
+    };
+    let flaw = lacks(file, "unseen", &names, &reason).or_else(|| unused.map(of_directory))?;
     Some(flaw.doubt().cure(Cure::StartOthersFirst))
 }
 
-/// The code of the flaw stands for all these partitions.
-fn lacks(file: NextFile<'_, '_>, partitions: &[String], reason: &str) -> Option<Flaw> {
+fn lacks(file: NextFile<'_, '_>, kind: &str, partitions: &[String], reason: &str) -> Option<Flaw> {
     let clause = format!("lacks records of {}, {reason}", join_first(partitions, NAMES_MAX));
-    (!partitions.is_empty()).then(|| Flaw {
-        value: Some(partitions.join(",")),
-        ..file.flaw(file.settings.directories_name(), clause)
-    })
+    let flaw = file.flaw(file.settings.directories_name(), clause);
+    (!partitions.is_empty()).then(|| flaw.losing(file.loss_on_disk(kind, partitions)))
 }

@@ -20,6 +20,9 @@ fn directory_of_image(file: NextFile<'_, '_>) -> Option<Flaw> {
     let is_unsafe = matches!(file.container()?.image, Image::Apache | Image::ApacheOrConfluent);
     let has_data = !file.is_new_controller() && !file.is_new_broker();
     let flaw = Flaw::new("KAFKA_LOG_DIRS is missing, so the node loses its data unless its image chooses the volume");
-    (relies_on_image(file) && is_unsafe && has_data)
-        .then(|| flaw.set(LOG_DIRS, directories_for_image(file)).doubt_on_any_host())
+    (relies_on_image(file) && is_unsafe && has_data).then(|| {
+        flaw.keyed(&[LOG_DIRS])
+            .set(LOG_DIRS, directories_for_image(file))
+            .doubt_on_any_host()
+    })
 }

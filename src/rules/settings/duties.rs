@@ -55,10 +55,8 @@ static COMPARABLE: Condition = applies(
 const WEAKER_DUTIES: Signal<u64> = signal("number of weaker settings", |view, broker| {
     let (configs, evidence) = configs(view, broker)?;
     let (before, after) = (of_controllers(view).unwrap_or_default(), protecting_lines(configs));
-    Ok(Measurement::count(
-        &weaker_duties(&before, &after).collect::<Vec<_>>(),
-        evidence,
-    ))
+    let weaker = Vec::from_iter(weaker_duties(&before, &after));
+    Ok(Measurement::losses(&weaker, Weakening::key, evidence))
 });
 
 /// The lines of the leader, or else of any controller. `None` if no controller reports its settings.

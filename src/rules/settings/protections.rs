@@ -159,6 +159,15 @@ pub(crate) struct Weakening<'a> {
     pub(crate) after: Applied<'a>,
 }
 
+impl Weakening<'_> {
+    /// Both values, for the code of an acceptance.
+    pub(crate) fn key(&self) -> String {
+        let [before, after] =
+            [self.before, self.after].map(|it| format!("{}={}", it.name, it.value.unwrap_or_default()));
+        format!("{before} {after}")
+    }
+}
+
 impl Protection {
     const fn of_topic(self, name: &'static str) -> Self {
         Self {

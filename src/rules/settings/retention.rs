@@ -65,7 +65,7 @@ static STARTS_IN_KRAFT: Condition = applies("to a broker that starts in KRaft mo
 const LINES_FOR_RETENTION: Signal<u64> = signal("number of lines that the retention needs", |view, node| {
     let lines = missing_lines(view, node).into_iter();
     let lines: Vec<String> = lines.map(|(name, value)| format!("{name}={value}")).collect();
-    Ok(Measurement::count(&lines, None))
+    Ok(Measurement::losses(&lines, String::clone, None))
 });
 
 pub(crate) fn add_retention(view: &ClusterView<'_>, node: Subject) -> ConfigChange {

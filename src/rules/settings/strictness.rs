@@ -6,7 +6,7 @@ use crate::kafka::server_properties::settings::{ALLOW_EVERYONE, AUTHORIZER, ROLE
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::rules::manual_steps::CONTROLLER_SETTINGS_LISTED;
 use crate::rules::prelude::*;
-use crate::rules::settings::protections::weakenings;
+use crate::rules::settings::protections::{Weakening, weakenings};
 use crate::rules::settings::reported::{broker_configs, configs};
 
 pub(crate) const CONTROLLER_IS_AS_STRICT: Check = check(Definition {
@@ -115,7 +115,7 @@ const WEAKER_SETTINGS: Signal<u64> = signal("number of weaker settings", |view, 
         let reason = format!("only the controller has {ALLOW_EVERYONE}, and Kafka hides its value");
         return unknown(ErrorKind::NotTried, reason, evidence);
     }
-    Ok(Measurement::count(&weaker, evidence))
+    Ok(Measurement::losses(&weaker, Weakening::key, evidence))
 });
 
 /// The lines of any broker that also concern a controller. `None` if no broker reports its settings.

@@ -64,7 +64,7 @@ pub(crate) const IDS_MISSING_IN_ZOOKEEPER: Signal<u64> =
             return unread(&as_zookeeper_error(error), evidence);
         }
         let topics: Vec<&str> = wrong_znodes(view).map(|(topic, _)| &*topic.name).collect();
-        Ok(Measurement::count(&topics, evidence).with_topics(topics))
+        Ok(Measurement::losses(&topics, ToString::to_string, evidence).with_topics(topics))
     });
 
 fn comparison<'a>(view: &ClusterView<'a>, api: &'static str, field: &'static str) -> Known<(&'a TopicIds, Evidence)> {
@@ -245,7 +245,9 @@ pub(crate) const REPLICAS_WITH_OTHER_ID: Signal<u64> =
                 return unread(error, evidence);
             }
         }
-        Ok(Measurement::count(&replicas, evidence).with_topics(replicas.iter().map(|it| it.topic)))
+        // The topics are the keys, because each host finds other replicas on its disk.
+        let losses = Measurement::losses(&replicas, |it| it.topic.to_string(), evidence);
+        Ok(losses.with_topics(replicas.iter().map(|it| it.topic)))
     });
 
 fn unread_brokers(ids: &TopicIds) -> impl Iterator<Item = (NodeId, &Error)> {

@@ -139,7 +139,8 @@ pub const UNSTORABLE: Signal<u64> = signal("number of items that ZooKeeper can't
     // A subscription has several settings.
     let mut names: Vec<String> = items.iter().map(ToString::to_string).collect();
     names.dedup();
-    Ok(Measurement::count(&names, view.log()?.evidence("Records")))
+    let listed = Listed::new(items.iter().map(Item::key), &names);
+    Ok(Measurement::count(&names, view.log()?.evidence("Records")).listing(listed))
 });
 
 pub(crate) const DELETE_UNSTORABLE: Remedy = Remedy::new(
@@ -245,7 +246,9 @@ pub const TOPICS_WITHOUT_ZNODES: Signal<u64> = signal("number of topics with mis
         .iter()
         .map(|it| format!("topic {}", it.topic))
         .collect();
-    Ok(Measurement::count(&topics, evidence).with_topics(missing_znodes(view).iter().map(|it| it.topic)))
+    let names = Vec::from_iter(missing_znodes(view).iter().map(|it| it.topic));
+    let count = Measurement::count(&topics, evidence);
+    Ok(count.listing(Listed::new(&names, &topics)).with_topics(names))
 });
 
 pub(crate) const CREATE_ZNODES: Remedy = Remedy::new(

@@ -274,7 +274,7 @@ fn count(view: &ClusterView<'_>, matters: impl Fn(&Difference<'_>) -> bool) -> S
         let reason = format!("only one probe shows that {}", Side(first));
         return unknown(ErrorKind::NotConfirmed, reason, evidence);
     }
-    Ok(Measurement::count(&found, evidence))
+    Ok(Measurement::losses(&found, |it| it.0.item.key(), evidence))
 }
 
 /// Names the side that has an item.

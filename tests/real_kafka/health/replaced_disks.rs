@@ -67,7 +67,7 @@ fn half_copied_disk_of_the_last_replica_doesnt_start() {
     let blocked = await_refusal(&lab, 2, |answer| ids(&answer["next_actions"]).contains(&"save-copies"));
     assert_eq!(ids(&blocked["next_actions"]), ["correct-directories", "save-copies"]);
     let elsewhere = lab.ask("gate restart 2");
-    assert_eq!(printed_acceptance(&elsewhere).as_deref(), Some("last-replica-on-disk"));
+    assert!(printed_acceptance(&elsewhere).is_some_and(|it| it.starts_with("last-replica-on-disk:")));
 
     fs::rename(&old_disk, &partition).expect("a finished copy");
     start_through_gate(&mut lab, 2, "");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::KAFKA;
-use crate::harness::answers::ids;
+use crate::harness::answers::{ids, printed_acceptance};
 use crate::harness::ask::admin::{Owner, configure};
 use crate::harness::bench::{Bench, CONTROLLER, FLAG, Login, TOPIC};
 use crate::harness::distribution::Distribution;
@@ -87,7 +87,9 @@ fn obey(bench: &Bench, gate: &str, id: i32, file: &str, retention: Option<&str>)
 /// The files of the step to KRaft, from before the sides differed.
 fn kraft_files(bench: &mut Bench) -> [String; 2] {
     let flags = bench.flags.clone();
-    bench.flags += " --accept same-retention --any-order";
+    let closed = bench.until_blocked_by("gate brokers-migrated 1 --any-order", "same-retention");
+    let acceptance = printed_acceptance(&closed).expect("an acceptance");
+    bench.flags = format!("{flags} --any-order --accept {acceptance}");
     let files = BROKERS.map(|id| bench.next_file(TO_KRAFT, id));
     bench.flags = flags;
     files

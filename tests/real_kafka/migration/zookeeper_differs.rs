@@ -101,7 +101,21 @@ impl Soak {
         tools::run(&self.kafka, &self.cluster, line);
     }
 
+    /// Gives the id at the end of the question its code, if the answer prints one.
+    fn with_code(&self, question: &str) -> String {
+        let code = question.split_once("--accept ").and_then(|(_, id)| {
+            let answer = self.ask_as_typed(question).to_string();
+            let (_, rest) = answer.split_once(&format!("\"{id}:"))?;
+            Some(format!(":{}", rest.split('"').next()?))
+        });
+        question.to_owned() + &code.unwrap_or_default()
+    }
+
     fn ask(&self, question: &str) -> Value {
+        self.ask_as_typed(&self.with_code(question))
+    }
+
+    fn ask_as_typed(&self, question: &str) -> Value {
         let output = asked(
             &self.cluster,
             &question.split(' ').chain(["-o", "json"]).collect::<Vec<_>>(),
@@ -376,6 +390,7 @@ fn topics_that_an_outage_loses_are_repaired_before_the_rollback() {
     let has_old_setting = named.contains(&"extra setting retention.ms of topic jobs".to_owned());
     assert_eq!(named.len(), 1 + usize::from(has_old_setting), "{named:?}");
     let before = soak.listed();
+    let rollback = &soak.with_code(rollback);
     while let Some(answer) = operator::await_open(soak.cluster.lab(), &with_flags(&soak.cluster, rollback)) {
         soak.cluster.perform(&answer["next_actions"][0]);
     }

@@ -32,7 +32,7 @@ fn written_files_log_in_over_tls() {
     fs::write(bench.lab.file(CONTROLLER), lines.collect::<Vec<_>>().join("\n")).expect("a file");
 
     // The script edits the file of the last start, and Kafka hides its super.users.
-    let flags = format!("{} --accept file-adds-no-access:0f6fac", bench.flags);
+    let flags = format!("{} --accept file-adds-no-access:e09e7b", bench.flags);
     let mut script = Script {
         lab: &mut bench.lab,
         flags: &flags,

@@ -39,7 +39,7 @@ fn upgrade_needs_the_changes_of_its_step() {
     lab.configure(1, repair);
     // The file of the last start is gone, and Kafka hides its allow.everyone.if.no.acl.found.
     lab.until(&gate, 3);
-    lab.until(&format!("{gate} --accept file-adds-no-access:69a433"), 0);
+    lab.until(&format!("{gate} --accept file-adds-no-access:cf2cde"), 0);
     lab.stop(&[1]);
     lab.install(1, &Distribution::fetch(KAFKA));
     lab.start(1);

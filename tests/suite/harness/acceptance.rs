@@ -1,8 +1,10 @@
 //! Tests a check together with its acceptance.
 
+use kraft_check::framework::check::Check;
 use kraft_check::probe::snapshot::{Snapshot, Waiver};
-use kraft_check::questions::every_waiver;
+use kraft_check::questions::{every_check, every_waiver};
 use kraft_check::report::{FindingStatus, Report, Verdict};
+use support::answers::printed_acceptances;
 
 /// The acceptances for what is known about a release, its settings and its clients.
 pub(crate) const OF_RELEASES: [Waiver; 5] = [
@@ -29,6 +31,12 @@ pub(crate) fn closing_checks(report: &Report) -> Vec<&'static str> {
     closing.map(|finding| finding.id).collect()
 }
 
+/// The value that the answer prints for the id of `waiver`, if it has a code.
+pub(crate) fn with_code(waiver: Waiver, report: &Report) -> Waiver {
+    let is_coded = |it: &Waiver| matches!(it, Waiver::Coded { check, .. } if *check == waiver.id());
+    printed_acceptances(report).into_iter().find(is_coded).unwrap_or(waiver)
+}
+
 /// The check with the id of `waiver` gives the answer this verdict. That acceptance makes it a yes, and no other does.
 #[track_caller]
 pub(crate) fn assert_needs_acceptance(
@@ -44,6 +52,13 @@ pub(crate) fn assert_needs_acceptance(
         closed.summary,
         closing_checks(&closed)
     );
+    // The id of a check of the file also covers all its flaws that can be undone.
+    let has_flaws = |check: &&Check| check.id == waiver.id() && check.risk.is_some_and(|it| it.flaws.is_some());
+    let waiver = if every_check().iter().any(has_flaws) {
+        waiver
+    } else {
+        with_code(waiver, &closed)
+    };
     let open = ask(&accepting(snapshot.clone(), [waiver]));
     assert_eq!(open.verdict, Verdict::Complete, "{waiver}: {}", open.summary);
     assert_eq!(Vec::from_iter(open.accepted), [waiver]);

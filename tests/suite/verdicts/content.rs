@@ -25,7 +25,7 @@ use serde_json::Value;
 use support::answers::RULES;
 use support::simulated::{Fate, Simulated, cluster, gate_plan, two_probes};
 
-use crate::harness::acceptance::accepting;
+use crate::harness::acceptance::{accepting, with_code};
 use crate::harness::gates::{gate, rollback};
 use crate::harness::waits::{Deaf, waiter};
 use crate::harness::worded::Worded;
@@ -202,7 +202,8 @@ async fn what_only_zookeeper_has_is_listed_without_secrets() {
     })
     .await;
     support::secrets::search("the snapshot", format!("{snapshot:?}").as_bytes());
-    let back = rollback(None, &accepting(snapshot.clone(), [Waiver::Id("same-access")]));
+    let access = with_code(Waiver::Id("same-access"), &rollback(None, &snapshot));
+    let back = rollback(None, &accepting(snapshot.clone(), [access]));
     let forward = gate(STAGES[3], None, &snapshot);
     let items = [
         "Extra setting listener.name.in.ssl.key.password of broker 1",
@@ -457,7 +458,7 @@ fn real_differences_have_their_cause_and_cure() {
         ),
         (
             "02-only-in-zookeeper",
-            "gate rollback --accept same-access --accept snapshot-has-data",
+            "gate rollback --accept same-access:8e78ab --accept snapshot-has-data",
             "Open",
             "Only in ZooKeeper: quota producer_byte_rate of client id batch",
         ),

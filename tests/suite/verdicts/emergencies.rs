@@ -12,7 +12,7 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
 use support::recordings::snapshots;
 
-use crate::harness::acceptance::{accepting, closing_checks, without_later_data};
+use crate::harness::acceptance::{accepting, closing_checks, with_code, without_later_data};
 use crate::harness::gates::rollback;
 use crate::harness::worded::Worded;
 use crate::verdicts::migration::gates::{matches_schema, snapshot as in_phase};
@@ -179,7 +179,9 @@ fn closed_gate_of_a_broker_that_is_down_advises_its_repair_and_not_the_start() {
 
 #[test]
 fn running_controller_keeps_the_znodes_whatever_is_accepted() {
-    let report = rollback(None, &accepting(recording("come-back-find-controller"), every_waiver()));
+    let snapshot = accepting(recording("come-back-find-controller"), every_waiver());
+    let losses = risks(&rollback(None, &snapshot));
+    let report = rollback(None, &accepting(snapshot, losses));
     assert_eq!(
         (report.verdict_word(), steps(&report)),
         ("not_yet", vec!["find-controller"])
@@ -232,8 +234,9 @@ fn partitions_without_znodes_are_only_given_up_by_a_person() {
         .find(|(path, _)| path.ends_with("/03-partitions-without-znodes"));
     let snapshot = found.expect("a recording").1.clone();
     let waiver = Waiver::Id("zookeeper-has-partitions");
-    assert!(is_closed_by(waiver, &snapshot));
-    assert!(!is_closed_by(waiver, &accepting(snapshot, [waiver])));
+    assert!(is_closed_by(waiver, &accepting(snapshot.clone(), [waiver])));
+    let printed = with_code(waiver, &rollback(None, &snapshot));
+    assert!(!is_closed_by(waiver, &accepting(snapshot, [printed])));
 }
 
 #[tokio::test(start_paused = true)]
@@ -258,7 +261,8 @@ async fn rollback_gives_up_a_reassignment_or_a_topic_id_only_if_a_person_says_so
     ] {
         let snapshot = observe("broker-1-back-in-migration-mode", &[(2, fault)], None).await;
         assert!(is_closed_by(waiver, &snapshot), "{waiver}");
-        assert!(!is_closed_by(waiver, &accepting(snapshot, [waiver])), "{waiver}");
+        let printed = with_code(waiver, &rollback(None, &snapshot));
+        assert!(!is_closed_by(waiver, &accepting(snapshot, [printed])), "{waiver}");
     }
 }
 

@@ -14,7 +14,7 @@ use kraft_check::questions::migration::status::status;
 use kraft_check::report::Report;
 
 use super::emergencies::{recording, risks, steps};
-use crate::harness::acceptance::{accepting, without_later_data};
+use crate::harness::acceptance::{accepting, with_code, without_later_data};
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::worded::Worded;
 
@@ -136,7 +136,10 @@ fn printed_loss_closes_the_rollback_although_a_broker_is_the_controller() {
     assert_eq!(report.comparisons[0].differences[0].item, "topic late");
     assert_eq!(
         (report.verdict_word(), risks(&report)),
-        ("blocked", [Waiver::Id("zookeeper-has-content")].into())
+        (
+            "blocked",
+            [with_code(Waiver::Id("zookeeper-has-content"), &report)].into()
+        )
     );
     assert_eq!(
         rollback(None, &accepting(without_later_data(snapshot), risks(&report))).verdict_word(),

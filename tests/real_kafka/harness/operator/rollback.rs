@@ -176,7 +176,11 @@ impl Rollback {
             .flat_map(|it| list(&it["differences"]));
         self.named
             .extend(differences.map(|it| it["item"].as_str().expect("a text").to_owned()));
-        self.outcome.accepted.extend(action.accepts());
+        let without_code = |it: &String| match it.split_once(':') {
+            Some((id, code)) if code.len() == 6 => id.to_owned(),
+            _ => it.clone(),
+        };
+        self.outcome.accepted.extend(action.accepts().iter().map(without_code));
         self.question = action.next_question().expect("a question");
     }
 

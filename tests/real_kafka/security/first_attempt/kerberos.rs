@@ -48,7 +48,7 @@ fn kerberos_migrates_at_the_first_attempt() {
             bank.run(&host(id), &block("### On each controller", "sh"));
         }
         // The clean-up has edited `super.users` in place.
-        let restart = r#"roll.sh restart "$restart" --skip 1-3 --accept file-adds-no-access:9da7bf"#;
+        let restart = r#"roll.sh restart "$restart" --skip 1-3 --accept file-adds-no-access:5f3e0b"#;
         bank.run(OPERATOR, restart);
         client.assert_undisturbed(began);
         client.assert_kept();

@@ -16,6 +16,7 @@ use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::next_file::{trial, with_file};
 use crate::verdicts::migration::gates::snapshot;
 use crate::verdicts::migration::refusals::{FLAG, OF_BROKER, QUORUM, host};
+use crate::verdicts::restart::lost_disks::text;
 use crate::verdicts::upgrade::to_kafka_4;
 
 pub(super) const RECORDS: &str = "file-keeps-records";
@@ -98,6 +99,45 @@ async fn acceptance_covers_only_the_change_that_was_printed() {
     for other in ["log.retention.hours=1", "log.retention.hours=24\nlog.retention.bytes=1"] {
         let snapshot = accepting(changed("", other).await, accepted.clone());
         assert_eq!(closing_checks(&ask(&snapshot)), [RECORDS], "{other}");
+    }
+}
+
+/// People keep these codes in their playbooks.
+#[tokio::test(start_paused = true)]
+async fn code_of_a_change_never_changes() {
+    let printed = printed_acceptances(&ask(&changed("", "log.retention.hours=24").await));
+    assert_eq!(
+        Vec::from_iter(printed.iter().map(ToString::to_string)),
+        ["file-keeps-records:e4084f"]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn answer_says_what_each_printed_code_covers() {
+    let changes = [
+        ("log.retention.hours=72", "log.retention.hours=72"),
+        ("log.retention.bytes=1", "log.retention.bytes=1"),
+        ("super.users=User:admin;User:stranger", "User:stranger"),
+        ("delete.topic.enable=true", "delete.topic.enable=true"),
+    ];
+    let before = format!("{AUTHORIZER}delete.topic.enable=false\nsuper.users=User:admin\n");
+    for choice in 1..1 << changes.len() {
+        let chosen = changes.iter().enumerate().filter(|(index, _)| choice >> index & 1 == 1);
+        let chosen = Vec::from_iter(chosen.map(|(_, change)| change));
+        let lines = Vec::from_iter(chosen.iter().map(|(line, _)| *line)).join("\n");
+        let mut snapshot = changed(&before, &format!("{before}{lines}")).await;
+        if lines.contains("stranger") {
+            trial(&mut snapshot).super_users = ["User:admin", "User:stranger"].map(str::to_owned).into();
+        }
+        let closed = ask(&snapshot);
+        let shown = text(&closed);
+        let printed = printed_acceptances(&closed);
+        let is_explained = |code| printed.len() == 1 || shown.contains(&format!("{code} covers this: "));
+        assert!(printed.iter().all(is_explained), "{shown}");
+        // A doubt only appears once the certain flaws of its check are accepted.
+        if ask(&accepting(snapshot, printed)).verdict == Verdict::Complete {
+            assert!(chosen.iter().all(|(_, words)| shown.contains(words)), "{shown}");
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use kraft_check::probe::snapshot::{NodeKind, Snapshot, Waiver};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::plan::{Times, plan};
 use kraft_check::report::{Report, Verdict};
+use support::answers::printed_acceptances;
 use support::simulated::endpoint;
 
 use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks};
@@ -124,6 +125,14 @@ async fn only_a_weaker_retention_closes_the_switch_to_kraft() {
             assert_eq!(to_kraft(&snapshot).verdict, Verdict::Complete, "{name}");
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn acceptance_of_one_retention_covers_no_other() {
+    let shorter = async |name| with_item("metadata-copied", of_topic(name), None, Some(text("1000"))).await;
+    let printed = printed_acceptances(&to_kraft(&shorter("retention.ms").await));
+    let other = to_kraft(&accepting(shorter("retention.bytes").await, printed));
+    assert_eq!(closing_checks(&other), ["same-retention"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -336,7 +336,7 @@ pub(super) fn action_ids(report: &Report) -> Vec<&'static str> {
     report.actions.iter().map(|action| action.id).collect()
 }
 
-pub(super) fn text(report: &Report) -> String {
+pub(crate) fn text(report: &Report) -> String {
     render(report, Format::Human, Style::default(), &[])
 }
 
@@ -358,6 +358,23 @@ async fn last_in_sync_replica_needs_its_host_or_an_acceptance() {
         assert_eq!(action_ids(&ask(&elsewhere)), ["ask-on-host", "accept-risk"]);
         assert_eq!(ask(&world.with_own_file(2).await).verdict, Verdict::Complete);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn acceptance_of_one_empty_disk_covers_no_other_broker() {
+    let with_empty_disk = async |id| {
+        after_single_failure("nothing-begun", id, Disk::Empty)
+            .with_own_file(id)
+            .await
+    };
+    let printed = printed_acceptances(&restart(&[Broker(1)], &with_empty_disk(1).await));
+    assert!(!printed.is_empty());
+    let other = restart(&[Broker(2)], &accepting(with_empty_disk(2).await, printed));
+    assert!(
+        other.verdict == Verdict::Blocked && other.accepted.is_empty(),
+        "{}",
+        other.summary
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -16,7 +16,7 @@ use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::{Fault, Mode};
 use support::simulated::endpoint;
 
-use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks};
+use crate::harness::acceptance::{accepting, assert_needs_acceptance, closing_checks, with_code};
 use crate::harness::gates::{gate, restart, rollback};
 use crate::harness::next_file::{trial, with_file};
 use crate::verdicts::migration::gates::snapshot;
@@ -217,7 +217,7 @@ async fn status_only_reports_a_stray_directory_whose_topic_has_a_new_id() {
     assert_eq!(problems(&report), ["no-replaced-partition"]);
     assert_eq!(report.actions[0].id, "restore-stray-records");
     assert_eq!(report.actions[0].nodes, [1, 2, 3].map(Broker));
-    let accepted = accepting(replaced, [Waiver::Id("no-replaced-partition")]);
+    let accepted = accepting(replaced, [with_code(Waiver::Id("no-replaced-partition"), &report)]);
     assert_eq!(problems(&ask(&accepted)), [""; 0]);
 }
 
