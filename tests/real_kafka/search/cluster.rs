@@ -76,7 +76,8 @@ const STARTS: [(Phase, i32, &str); 10] = [
     (Phase::LastOnZookeeper, VICTIM, "brokers-in-migration"),
     (Phase::DualWrite, VICTIM, "restart"),
     (Phase::DualWrite, VICTIM, "brokers-migrated"),
-    (Phase::DualWrite, CONTROLLER, "restart"),
+    // With all brokers in migration mode, only a person can tell a stopped controller from a rollback.
+    (Phase::BrokersMigrated, CONTROLLER, "restart"),
     (Phase::BrokersMigrated, VICTIM, "rollback"),
     (Phase::Kraft, VICTIM, "restart"),
     (Phase::Kraft, VICTIM, "restart"),
