@@ -120,12 +120,17 @@ fn outcome(file: NextFile<'_, '_>, found: &DamagedPath, sources: &Sources<'_>) -
         Damage::Gap if sources.have(found) => Some(Outcome::KeepsGap),
         Damage::Gap | Damage::Shortened if file.trial.is_running && !sources.have(found) => Some(Outcome::HidesRecords),
         Damage::Gap | Damage::Shortened | Damage::UnflushedTail => None,
-        // A broker that is the controller gives each replica its id.
-        Damage::MissingId if !mode.is_kraft() && !is_migrated(file.view).is_proven() => None,
+        Damage::MissingId if !mode.is_kraft() && gets_id_again(file.view, found) => None,
         Damage::MissingId if mode.is_kraft() && is_replaceable => None,
         Damage::MissingId | Damage::MalformedId if is_replaceable => Some(Outcome::FailsWithCopy),
         Damage::MissingId | Damage::MalformedId => Some(Outcome::LosesId),
     }
+}
+
+/// The first `LeaderAndIsr` gives a replica of a ZooKeeper broker its id. Only the full one of a new KRaft leader fails
+/// instead (`LogManager.findStrayReplicas`).
+fn gets_id_again(view: &ClusterView<'_>, found: &DamagedPath) -> bool {
+    !is_migrated(view).is_proven() || view.live_leader().is_ok() && !found.is_unassigned
 }
 
 /// A node fetches the end of the metadata log from the active controller, but never fills a gap.

@@ -134,11 +134,7 @@ async fn assignment_says_which_only_replicas_the_disk_must_have() {
 #[tokio::test(start_paused = true)]
 async fn replica_without_its_id_gets_the_command_that_writes_it() {
     let running = |phase| async move { on_own_host(&in_phase(phase), &[], 2).await };
-    for snapshot in [
-        last_replica(KRAFT).await,
-        running(KRAFT).await,
-        running(DUAL_WRITE).await,
-    ] {
+    for snapshot in [last_replica(KRAFT).await, running(KRAFT).await] {
         for damage in [Damage::MissingId, Damage::MalformedId] {
             let closed = ask(&damaged(snapshot.clone(), REPLICA, damage));
             assert_blocked(&closed, &format!("{TOPIC_ID} {REPLICA}"));
@@ -148,7 +144,12 @@ async fn replica_without_its_id_gets_the_command_that_writes_it() {
     let without_id = |snapshot| ask(&damaged(snapshot, REPLICA, Damage::MissingId));
     assert_open(&without_id(last_replica(ZOOKEEPER).await), None);
     assert_open(&without_id(follower(KRAFT).await), Some("copies them again: orders-0"));
-    assert_blocked(&without_id(follower(DUAL_WRITE).await), "copies it from the leader");
+    assert_open(&without_id(follower(DUAL_WRITE).await), None);
+    let mut former_replica = damaged(follower(DUAL_WRITE).await, REPLICA, Damage::MissingId);
+    host(&mut former_replica).damaged[0].is_unassigned = true;
+    assert_blocked(&ask(&former_replica), "partition.metadata is missing");
+    let malformed = damaged(follower(DUAL_WRITE).await, REPLICA, Damage::MalformedId);
+    assert_blocked(&ask(&malformed), "copies it from the leader");
 
     let mut unknown_id = damaged(last_replica(KRAFT).await, REPLICA, Damage::MissingId);
     host(&mut unknown_id).damaged[0].topic_id = None;
