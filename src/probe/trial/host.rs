@@ -13,6 +13,7 @@ use super::{
     require_static, users,
 };
 use crate::kafka::connection::Limits;
+use crate::kafka::endpoint::is_local;
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::Mode;
@@ -189,7 +190,9 @@ impl Present {
             .collect();
         let by_cluster = is_any_here(&known, limits).await;
         let listeners = [settings.listeners(), settings.advertised_listeners()].concat();
-        let in_file: Vec<Endpoint> = listeners.iter().filter_map(Listener::endpoint).collect();
+        let mut in_file: Vec<Endpoint> = listeners.iter().filter_map(Listener::endpoint).collect();
+        // Every host has a loopback address, so it proves nothing against an address in the cluster.
+        in_file.retain(|it| by_cluster.is_none() || !is_local(&it.host));
         let has_id = directories
             .iter()
             .filter_map(Directory::meta)
