@@ -8,7 +8,7 @@ use crate::kafka::client_properties::jaas::{self, JAAS};
 use crate::kafka::security::secret::{MASK, embeds_secret};
 use crate::kafka::security::user::User;
 use crate::kafka::server_properties::settings::{
-    ALLOW_EVERYONE, AUTHORIZER, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
+    ALLOW_EVERYONE, AUTHORIZER, STANDARD_AUTHORIZER, SUPER_USERS, Settings, of_listener,
 };
 use crate::kafka::server_properties::{Entry, ServerProperties};
 
@@ -24,12 +24,19 @@ pub struct Gains {
 
 impl ServerProperties {
     pub(crate) fn gains_in(&self, next: &Self) -> Gains {
-        let kept_lines = self.effective().filter(|entry| entry.name.ends_with(JAAS));
-        let new_logins = kept_lines.filter_map(|old| Some(&plain_users(next.entry(&old.name)?) - &plain_users(old)));
+        // A step gives a broker the line for the controllers, on which it opens no listener.
+        let of_controllers = next.settings(|_| false).controller_listeners();
+        let admits = |entry: &&Entry| {
+            let is_of_controllers = of_controllers
+                .iter()
+                .any(|it| entry.name.starts_with(&of_listener(it, "")));
+            entry.name.ends_with(JAAS) && (self.entry(&entry.name).is_some() || !is_of_controllers)
+        };
+        let new_users = |line: &Entry| &plain_users(line) - &self.entry(&line.name).map_or_default(plain_users);
         Gains {
             super_users: &next.named_super_users() - &self.named_super_users(),
             allows_everyone: next.allows_everyone() && !self.allows_everyone(),
-            logins: new_logins.flatten().collect(),
+            logins: next.effective().filter(admits).flat_map(new_users).collect(),
         }
     }
 
@@ -119,6 +126,19 @@ mod tests {
         assert_eq!(
             gains(&narrow, &wide),
             (vec!["User:b".to_owned()], true, vec!["c".to_owned()])
+        );
+        let new_line = |listener: &str| {
+            let line =
+                format!("listener.name.{listener}.plain.sasl.jaas.config=a.PlainLoginModule required user_d=\"x\";");
+            gains(
+                &narrow,
+                &format!("{narrow}\ncontroller.listener.names=CONTROLLER\n{line}"),
+            )
+            .2
+        };
+        assert_eq!(
+            (new_line("out"), new_line("controller")),
+            (vec!["d".to_owned()], vec![])
         );
         for (before, after) in [(&wide, &narrow), (&wide, &wide), (&narrow, &narrow)] {
             assert_eq!(gains(before, after), (vec![], false, vec![]));
