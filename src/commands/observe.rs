@@ -164,6 +164,10 @@ pub(super) fn observe_or_load(
                 }
                 if let Some(goal) = goal {
                     tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
+                    if pool.history.zookeeper_login.get().is_some() && needs_login_of_node(&snapshot) {
+                        snapshot = observe(&plan).await?;
+                        tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
+                    }
                 }
                 if let Some((file, node)) = file {
                     Box::pin(file.add_to(&mut snapshot, Some(*node), None, &pool, &plan)).await?;
@@ -191,6 +195,13 @@ pub(super) fn observe_or_load(
         access,
         tried,
     })
+}
+
+/// Whether ZooKeeper has hidden a part of its content. Only the trial of a file finds the login for it.
+fn needs_login_of_node(snapshot: &Snapshot) -> bool {
+    let contents = snapshot.probes.iter().flat_map(|probe| &probe.content);
+    let mut of_zookeeper = contents.flat_map(|content| &content.zookeeper.result);
+    of_zookeeper.any(|content| !content.denied.is_empty())
 }
 
 pub(super) fn recorded(since: Option<&Path>) -> Result<Option<Snapshot>, CliError> {

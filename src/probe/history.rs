@@ -1,13 +1,15 @@
 //! What the probes of one command remember, so that a loop neither burdens a broker nor locks an account.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use bytes::Bytes;
 use tokio::time::Instant;
 
 use crate::kafka::model::topics::PartitionDirectory;
 use crate::kafka::protocol::LastTopics;
+use crate::kafka::security::Login;
 use crate::probe::rejections::Rejections;
 use crate::probe::silences::Silences;
 use crate::probe::snapshot::topic_ids::TopicIds;
@@ -29,9 +31,26 @@ pub(crate) struct History {
     bootstrap_ids: Mutex<BTreeMap<Endpoint, NodeId>>,
     pub(super) last_topics: Mutex<LastTopics>,
     state_read_at: Mutex<Option<Instant>>,
+    /// Set once the file of a node has been tried on its host.
+    pub(crate) zookeeper_login: OnceLock<NodeLogin>,
+    is_login_refused: AtomicBool,
+}
+
+/// The login of a node at the ZooKeeper of this cluster.
+pub(crate) struct NodeLogin {
+    pub(crate) cluster_id: String,
+    pub(crate) login: Arc<Login>,
 }
 
 impl History {
+    pub(crate) fn is_login_refused(&self) -> bool {
+        self.is_login_refused.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn refuse_login(&self) {
+        self.is_login_refused.store(true, Ordering::Relaxed);
+    }
+
     pub(crate) fn silences(&self) -> MutexGuard<'_, Silences> {
         self.silences.lock().unwrap_or_else(PoisonError::into_inner)
     }

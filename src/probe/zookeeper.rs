@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use crate::kafka::endpoint::is_local;
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::stream::Stream;
+use crate::probe::history::NodeLogin;
 use crate::probe::network::INNER_CONNECT_TIMEOUT;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{StateZnode, ZookeeperContent};
@@ -259,12 +260,42 @@ pub(crate) async fn content(
     target: &Target,
     plan: ContentPlan,
 ) -> Result<ZookeeperContent, Error> {
-    let stream = connect(context, server, target).await?;
-    let (mut session, _) = open_first(context, server, stream, target).await?;
+    let mut session = match Box::pin(open_as_node(context, server, target)).await {
+        Some(session) => session,
+        None => {
+            open_first(context, server, connect(context, server, target).await?, target)
+                .await?
+                .0
+        }
+    };
     let stored = content::read(&mut session, &target.address.chroot, context.limits, plan).await?;
     // If closing fails, the session expires.
     let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
     Ok(stored)
+}
+
+/// A session that may read the users. `None` unless this host has the login of a node of the cluster in this ZooKeeper.
+/// A login that fails isn't sent again.
+async fn open_as_node(context: &ProbeContext, server: &Endpoint, target: &Target) -> Option<Session> {
+    let history = &context.pool.history;
+    let NodeLogin { cluster_id, login } = history.zookeeper_login.get().filter(|_| !history.is_login_refused())?;
+    let stream = connect(context, server, target).await.ok()?;
+    let (mut session, data) = open_first(context, server, stream, target).await.ok()?;
+    let stored: ClusterIdData = parse(&data.first()?.as_ref()?.data).ok()?;
+    if stored.id != *cluster_id {
+        return None;
+    }
+    let deadline = context.limits.request_deadline();
+    let log_in = async {
+        session
+            .log_in(login.begin_at_zookeeper(&server.host, deadline).await?)
+            .await
+    };
+    let result = within_limit(context, log_in).await;
+    if result.as_ref().is_err_and(|error| !error.kind.is_timeout()) {
+        history.refuse_login();
+    }
+    result.ok().map(|()| session)
 }
 
 /// `server` must have just responded. Returns the znodes of those topics that `is_wanted` selects by the id in the
@@ -496,7 +527,7 @@ pub(crate) fn as_zookeeper_error(error: &Error) -> Error {
         | ErrorKind::DnsFailed
         | ErrorKind::Unreachable => ErrorKind::ZookeeperUnreachable,
         ErrorKind::HostExhausted => ErrorKind::HostExhausted,
-        ErrorKind::Denied => ErrorKind::ZookeeperLogin,
+        ErrorKind::Denied | ErrorKind::ZookeeperLogin => ErrorKind::ZookeeperLogin,
         ErrorKind::NotAsked => ErrorKind::NotAsked,
         kind if kind.is_lost() => ErrorKind::ZookeeperFailed,
         _ => ErrorKind::ZookeeperTls,

@@ -14,7 +14,7 @@ use crate::kafka::files;
 use crate::kafka::security::expiry::Expiry;
 use crate::kafka::security::tls::STORE_LIMIT;
 use crate::kafka::security::user::{self, Identity, User};
-use crate::kafka::security::{Login, identity_of, own_certificate};
+use crate::kafka::security::{Login, Secret, identity_of, own_certificate};
 use crate::kafka::server_properties::login_modules::{
     fault_of_keytab, refusal_of_own_user, require_classes, require_principal,
 };
@@ -135,11 +135,17 @@ impl ServerProperties {
         Ok(stores::open_for_zookeeper(&scoped.properties(&TLS, None)?)?)
     }
 
-    /// What the node uses to log in at ZooKeeper. `None` unless that is Kerberos with the default options.
+    /// What the node uses to log in at ZooKeeper. `None` unless that is a password, or Kerberos with the default options.
     pub(crate) fn zookeeper_login(&self) -> Option<Arc<Login>> {
         let modules = login::zookeeper_section(&self.jvm)?;
         if modules.iter().any(Module::has_references) || self.jvm.changes_zookeeper_login() {
             return None;
+        }
+        // ZooKeeper takes the password from any module that has these two options.
+        if let [module] = modules.as_slice()
+            && let Some((user, password)) = module.option("username").zip(module.option("password"))
+        {
+            return Some(Arc::new(Login::plain(user.to_owned(), Secret::new(password))));
         }
         let mut properties = ClientProperties::of_server(self.jvm.clone());
         properties.insert(

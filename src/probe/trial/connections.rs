@@ -34,8 +34,7 @@ struct Client {
     cluster_id: Option<String>,
     /// The chroot is only used for ZooKeeper.
     chroot: String,
-    /// Only used for ZooKeeper.
-    kerberos: Option<ZookeeperLogin>,
+    at_zookeeper: Option<ZookeeperLogin>,
     limits: Limits,
 }
 
@@ -89,7 +88,7 @@ pub(super) async fn try_all(
             }),
             cluster_id: cluster_id.clone(),
             chroot: String::new(),
-            kerberos: None,
+            at_zookeeper: None,
             limits,
         }
     };
@@ -98,12 +97,13 @@ pub(super) async fn try_all(
     let to_brokers = client(&settings.inter_broker_listener(), BROKER_MECHANISM);
     let (servers, chroot) = zookeeper(settings);
     let tls = settings.is_true(ZOOKEEPER_TLS).then(|| file.zookeeper_tls());
+    let may_send = |login: &Arc<Login>| login.is_kerberos() || !plan.has_untrusted_hosts;
     let to_zookeeper = Client {
         transport: transport(tls),
         sasl: None,
         cluster_id: cluster_id.clone(),
         chroot,
-        kerberos: file.zookeeper_login().map(|login| ZookeeperLogin {
+        at_zookeeper: file.zookeeper_login().filter(may_send).map(|login| ZookeeperLogin {
             login,
             is_required: settings.is_true(ZOOKEEPER_ACLS),
         }),
@@ -335,13 +335,14 @@ impl Client {
     ) -> Result<Outcome, Error> {
         let mut session = Session::open(stream).await?;
         let mut outcome = Outcome::Works;
-        if let Some(ZookeeperLogin { login, is_required }) = &self.kerberos {
+        if let Some(ZookeeperLogin { login, is_required }) = &self.at_zookeeper {
             let deadline = self.limits.request_deadline();
             match zookeeper_login::log_in(&mut session, login, &server.host, deadline).await {
                 Ok(()) => {
                     zookeeper_login::require_access(&mut session, &self.chroot, login).await?;
                     outcome = Outcome::LoggedIn;
                 }
+                Err(error) if error.kind == ErrorKind::ZookeeperLogin => return Err(error),
                 Err(error) => {
                     // ZooKeeper closes the connection after a failed login.
                     let tcp = tcp::connect_within(server, self.limits, self.limits.request_timeout).await?;

@@ -19,6 +19,7 @@ use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::Mode;
 use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZOOKEEPER_TLS, items};
 use crate::probe::Plan;
+use crate::probe::history::NodeLogin;
 use crate::probe::snapshot::trial::{
     Directory, DirectoryContent, Host, JAAS_FILE, NodeProcess, PROVIDER_FILES, Peer, Trial, ZOOKEEPER_STORES,
     cluster_id_of,
@@ -56,6 +57,7 @@ impl Present {
         }
         let all = self.directories.iter().chain(&directories);
         let own: Vec<&Directory> = all.filter(|it| is_own(it, around)).collect();
+        self.lend_zookeeper_login(file, &own, around);
         let holder = own.iter().find_map(|it| Process::using(&it.path));
         let process = describe_process(holder.as_ref(), &own, file, settings);
         let owner = || self.directories.iter().chain(&directories).find_map(disks::owner);
@@ -118,6 +120,17 @@ impl Present {
             logs_of_service: self.service.as_ref().and_then(|it| it.server_logs.clone()),
             ..logs
         });
+    }
+
+    /// Lets later probes read what ZooKeeper only shows to the nodes. The disk must show that the node belongs to the
+    /// cluster, and a config file that another user can have written names no receiver of a login.
+    fn lend_zookeeper_login(&self, file: &ServerProperties, own: &[&Directory], around: &Surroundings<'_>) {
+        let on_disk = own.iter().find_map(|it| it.meta()?.cluster_id.as_deref());
+        let cluster_id = on_disk.filter(|id| around.cluster_id == Some(id) && !self.context.plan.has_untrusted_hosts);
+        if let Some((cluster_id, login)) = cluster_id.map(ToOwned::to_owned).zip(file.zookeeper_login()) {
+            let history = &self.context.pool.history;
+            history.zookeeper_login.get_or_init(|| NodeLogin { cluster_id, login });
+        }
     }
 
     /// The fields about the partitions and the metadata log.

@@ -1,6 +1,6 @@
-//! Tries the Kerberos login of a node at ZooKeeper, and its right to read what only the nodes may read.
+//! Tries the login of a node at ZooKeeper, and its right to read what only the nodes may read.
 //!
-//! If its login fails, Java continues without one. So a failure only counts where ZooKeeper then denies something.
+//! If Java gets no ticket, it continues without a login. So that failure only counts where ZooKeeper then denies something.
 
 use tokio::time::Instant;
 
@@ -17,9 +17,12 @@ pub(super) async fn log_in(session: &mut Session, login: &Login, host: &str, dea
         Box::pin(kerberos.require_login(deadline)).await?;
     }
     let accepted = async { session.log_in(login.begin_at_zookeeper(host, deadline).await?).await };
-    accepted
-        .await
-        .map_err(|error| Error::new(ErrorKind::NotTried, error.message))
+    accepted.await.map_err(|error| match login.user() {
+        Some(user) if error.kind == ErrorKind::Denied && !login.is_kerberos() => {
+            Error::new(ErrorKind::ZookeeperLogin, format!("the password of {user} is rejected"))
+        }
+        _ => Error::new(ErrorKind::NotTried, error.message),
+    })
 }
 
 pub(super) async fn require_access(session: &mut Session, chroot: &str, login: &Login) -> Result<(), Error> {

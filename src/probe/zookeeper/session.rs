@@ -155,16 +155,16 @@ impl Session {
     }
 
     pub(crate) async fn log_in(&mut self, mut exchange: SaslExchange) -> Result<(), Error> {
-        let rejected = || Error::new(ErrorKind::Denied, "ZooKeeper rejects the Kerberos login");
+        let incomplete = |_| Error::new(ErrorKind::ZookeeperLogin, "ZooKeeper doesn't complete the login");
         let mut message = exchange.first();
         loop {
             let request = self.request(SASL, &message);
             self.send(&request).await?;
             let (code, mut response) = self.response(self.request_id).await?;
             if code != OK {
-                return Err(rejected());
+                return Err(Error::new(ErrorKind::Denied, "ZooKeeper rejects the login"));
             }
-            match exchange.next(&buffer(&mut response)?).map_err(|_| rejected())? {
+            match exchange.next(&buffer(&mut response)?).map_err(incomplete)? {
                 Some(next) => message = next,
                 None => return Ok(()),
             }

@@ -116,8 +116,8 @@ pub(crate) const ACCESS_COMPARED: Check = check(Definition {
     manual_steps: &[ACLS_LISTED],
     remedy: Remedy::new(
         "compare-access",
-        "Ask on a host that can read ZooKeeper. If it hides the users, make sure yourself that no tool has changed \
-         them with --zookeeper since the metadata migration.",
+        "Ask on the host of a broker, with --server-properties. Otherwise, make sure yourself that no tool has changed \
+         users or ACLs with --zookeeper since the metadata migration.",
     )
     .on(Targets::Nobody),
 })

@@ -11,7 +11,7 @@ use crate::harness::bench::{Bench, CONTROLLER, Login, TOPIC, with_mistakes};
 use crate::harness::binary;
 use crate::harness::distribution::Distribution;
 use crate::harness::jvm::Jvm;
-use crate::harness::lab::{Lab, new_folder};
+use crate::harness::lab::{Lab, ZOOKEEPER_IDS, new_folder};
 use crate::harness::network::{self, Filter};
 use crate::harness::polling::require;
 use crate::harness::two_brokers::TwoBrokers;
@@ -204,8 +204,19 @@ fn metadata_migration_needs_a_zookeeper_that_was_read() {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn users_that_changed_only_in_zookeeper_need_an_acceptance() {
-    let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
-    let bench = Bench::new(lab, Login::Plain, "", "");
+    let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "zookeeper.set.acl=true");
+    let jaas = lab.folder().join("jaas.conf");
+    let write_jaas = |password: &str| {
+        let module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+        let server = format!("Server {{ {module} user_node=\"hushhush-ä\"; }};");
+        let client = format!("Client {{ {module} username=\"node\" password=\"{password}\"; }};");
+        fs::write(&jaas, format!("{server}\n{client}")).expect("a file");
+    };
+    write_jaas("hushhush-ä");
+    let provider = "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
+    lab.append(ZOOKEEPER_IDS[0], provider);
+    let mut bench = Bench::new(lab, Login::Plain, "", "");
+    bench.lab.jvm_option = Some(format!("-Djava.security.auth.login.config={}", jaas.display()));
     let lines = format!(
         "listener.name.internal.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\n\
          listener.name.internal.scram-sha-256.sasl.jaas.config={SCRAM};"
@@ -218,13 +229,21 @@ fn users_that_changed_only_in_zookeeper_need_an_acceptance() {
     let mut bench = bench.boot();
     fill(&bench);
     let change = |bench: &Bench, user: &str, option: &str| {
-        let tool = format!("kafka-configs.sh --zookeeper {} --alter", bench.zookeeper());
+        let login = format!("JAVA_TOOL_OPTIONS=-Djava.security.auth.login.config={}", jaas.display());
+        let tool = format!("{login} kafka-configs.sh --zookeeper {} --alter", bench.zookeeper());
         let command = format!("{tool} --entity-type users --entity-name {user} {option} >/dev/null");
         bench.lab.try_paste(1, &command).expect("a changed user");
     };
     for user in ["revoked", "rotated", "unchanged"] {
         change(&bench, user, "--add-config 'SCRAM-SHA-256=[password=hushhush]'");
     }
+    write_jaas("hushhush-wrong");
+    let closed = bench.ask_with("restart", 1, &bench.file(1));
+    assert!(
+        closed["summary"].to_string().contains("password of node is rejected"),
+        "{closed:#}"
+    );
+    write_jaas("hushhush-ä");
     bench.migrate_metadata();
     let file = bench.next_file(TO_KRAFT, 1);
     change(&bench, "revoked", "--delete-config SCRAM-SHA-256");

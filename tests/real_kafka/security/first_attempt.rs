@@ -198,8 +198,7 @@ impl Secured {
         }
         let joined = self.follow(OPERATOR, "### Migration mode");
         assert_eq!(joined.restarts, BROKERS);
-        let (dry_run, _) = joined.output.split_once("The dry run has passed").expect("a dry run");
-        assert_eq!(dry_run.matches("ZooKeeper accepts the password").count(), 1);
+        assert!(!joined.output.contains("ZooKeeper accepts the password"));
         self.assert_rights();
         assert_eq!(self.follow(OPERATOR, "### KRaft mode").restarts, BROKERS);
         self.assert_rights();
