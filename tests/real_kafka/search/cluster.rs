@@ -31,6 +31,9 @@ const OF_BROKERS: &str = "log.retention.hours=8760\nlog.retention.check.interval
     log.cleaner.enable=true\nlog.cleaner.backoff.ms=500\nlog.cleaner.dedupe.buffer.size=4000000\n\
     log.flush.offset.checkpoint.interval.ms=500\nreplica.high.watermark.checkpoint.interval.ms=500\n\
     offsets.topic.num.partitions=1\noffsets.topic.replication.factor=2\nreplica.fetch.backoff.ms=100\n";
+/// Before Kafka 3.9, a dynamic setting also makes a running broker delete records. It checks so rarely that its start does.
+const FREQUENT_CHECKS: &str = "log.retention.check.interval.ms=500\n";
+const RARE_CHECKS: &str = "log.retention.check.interval.ms=3600000\n";
 /// A node that hasn't joined after this time never does.
 const TIME_TO_JOIN: Duration = Duration::from_secs(40);
 const TIME_TO_DELETE: Duration = Duration::from_secs(1);
@@ -256,6 +259,10 @@ impl Cluster {
             "for id in $(ls {phase:?}); do rm -r $id; cp -a {phase:?}/$id .; done"
         ));
         (self.phase, self.records) = (phase, self.saved[&phase].clone());
+        if scene.way == Way::Running && scene.node == VICTIM {
+            let file = self.file(VICTIM).replace(FREQUENT_CHECKS, RARE_CHECKS);
+            fs::write(self.lab.file(VICTIM), file).expect("a file");
+        }
         if scene.way != Way::LastReplica {
             self.boot();
         }
@@ -376,7 +383,7 @@ impl Cluster {
 
     /// In the end, [`VICTIM`] leads every partition, so that the consumer also finds a gap in its replicas.
     pub(super) fn start(&mut self, scene: Scene, damage: &Damage, file: &str) -> Outcome {
-        self.restart(scene.node, file);
+        self.restart(scene.node, &file.replace(RARE_CHECKS, FREQUENT_CHECKS));
         if scene.node == CONTROLLER {
             if !self.joins(CONTROLLER, |lab| ask::quorum(lab.controller(CONTROLLER)).is_ok()) {
                 return Outcome::Absent;
