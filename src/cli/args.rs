@@ -156,6 +156,9 @@ pub struct StepArgs {
     /// As for kafka-server-start.sh, or none. Can be repeated. Default: the overrides of the running node
     #[arg(long = "override", value_name = "KEY=VALUE", hide_short_help = true, requires = "server_properties", value_parser = node_override)]
     pub overrides: Vec<Override>,
+    /// Copy of the file with which the running node has started, if you have replaced that file
+    #[arg(long, value_name = "FILE", help_heading = ADVANCED, hide_short_help = true, requires = "server_properties")]
+    pub former_properties: Option<PathBuf>,
     /// From `-o properties`.
     #[arg(skip)]
     pub next_file: Option<PathBuf>,

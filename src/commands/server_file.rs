@@ -24,6 +24,7 @@ use crate::kafka::server_properties::settings::{Settings, ZOOKEEPER};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
 use crate::probe::snapshot::{NodeId, Snapshot};
+use crate::probe::trial::former_file::FormerFile;
 use crate::probe::trial::{Present, ServiceHints, Surroundings, node_id, restart};
 use crate::probe::zookeeper::ConnectString;
 use crate::probe::{ContentPlan, Plan};
@@ -38,6 +39,7 @@ pub(super) struct ServerFile {
     /// The path in `--server-properties`. It is `None` for a new controller that has no file yet.
     path: Option<PathBuf>,
     content: ServerProperties,
+    former: Option<FormerFile>,
     /// Where `-o properties` writes the next file.
     next: Option<PathBuf>,
     /// The values of `--override`, or `None` if that flag isn't set.
@@ -78,10 +80,13 @@ impl ServerFile {
             ServerProperties::default
         };
         let content = path.as_ref().map(read).transpose()?.unwrap_or_else(empty);
+        let former = step.former_properties.clone();
+        let former = former.map(|path| read(&path).map(|content| FormerFile { path, content }));
         Ok(Some(Self {
             id,
             path,
             content,
+            former: former.transpose()?,
             next,
             overrides: overrides(&step.overrides),
             restart_command: step.unattended.restart_command.clone(),
@@ -108,6 +113,7 @@ impl ServerFile {
                 id,
                 path: Some(path.to_owned()),
                 content,
+                former: None,
                 next: None,
                 overrides,
                 restart_command: None,
@@ -141,7 +147,10 @@ impl ServerFile {
             restart_command: self.restart_command.as_deref(),
             files: [self.next.as_deref(), self.path.as_deref()],
         };
-        let present = Present::read(pool, plan, &self.surroundings(snapshot, node), &self.content, hints).await;
+        let mut present = Present::read(pool, plan, &self.surroundings(snapshot, node), &self.content, hints).await;
+        if let Some(former) = &self.former {
+            present.add_former_file(former, self.path.as_deref(), &self.surroundings(snapshot, node));
+        }
         let content = self
             .content
             .for_node(present.reported(), self.surroundings(snapshot, node).node.is_some())

@@ -4,6 +4,7 @@ mod checkpoints;
 mod connections;
 mod damage;
 mod disks;
+pub mod former_file;
 mod host;
 mod jvm;
 mod listeners;
@@ -19,6 +20,7 @@ mod users;
 mod zookeeper_login;
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 
 use tokio::time::{Instant, timeout_at};
@@ -37,6 +39,7 @@ use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
 use crate::probe::snapshot::trial::{Directory, OwnLogin, SinceStart, Trait, Trial};
 use crate::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Partition, Response};
+use crate::probe::trial::former_file::FormerFile;
 use crate::probe::trial::jvm::NextJvm;
 use crate::probe::trial::process::Process;
 pub use crate::probe::trial::service::ServiceHints;
@@ -80,6 +83,8 @@ pub struct Present {
     reported: Response<Vec<ReportedSetting>>,
     directories: Vec<Directory>,
     process: Option<Process>,
+    /// The lines in `--former-properties`, or why they don't count.
+    former_file: Option<Result<ServerProperties, String>>,
     /// `None` for a node that responds or has a process.
     service: Option<ServiceStart>,
     jvm: NextJvm,
@@ -130,9 +135,16 @@ impl Present {
             directories,
             own_login: pool.network.security(NodeKind::Controller).clone(),
             jvm: NextJvm::of(process.as_ref(), service.as_ref()),
+            former_file: None,
             service,
             process,
         }
+    }
+
+    /// `next` is the path in `--server-properties`.
+    pub fn add_former_file(&mut self, former: &FormerFile, next: Option<&Path>, around: &Surroundings<'_>) {
+        let process = self.process.as_ref().filter(|_| around.node.is_some());
+        self.former_file = Some(former.prove(next, process, self.reported()));
     }
 
     /// Tries only the lines of the file, not the host, and also returns the whole configuration. Without `overrides`,
@@ -165,9 +177,10 @@ impl Present {
             .logins_without_line(settings.mode())
             .into_iter()
             .map(|login| login.listener);
-        let started = process
-            .filter(|_| !file.is_of_container())
-            .and_then(Process::started_file);
+        let started = process.and_then(Process::started_file);
+        let started = started
+            .or_else(|| self.former_file.clone()?.ok())
+            .filter(|_| !file.is_of_container());
         let compare = |started: &ServerProperties| SinceStart {
             changed: started.changed_names(&file),
             loses_rights: started.loses_rights_in(&file),
@@ -206,6 +219,7 @@ impl Present {
             }),
             super_users: file.named_super_users(),
             since_start: started.as_ref().map(compare),
+            unused_former_file: self.former_file.clone().and_then(Result::err),
             unresolved: file.unresolved(),
             traits: traits.into_iter().flatten().chain(self.jvm.traits()).collect(),
             ..Trial::default()

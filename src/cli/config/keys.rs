@@ -8,12 +8,13 @@ pub(crate) const PROOF: &str = "soak-proof";
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 31] = [
+pub(crate) const FOR_ONE_RUN: [&str; 32] = [
     "restart",
     "skip",
     "leaders-back",
     "override",
     "server-properties",
+    "former-properties",
     "server-log",
     "accept",
     "allow-risks",

@@ -54,6 +54,9 @@ pub struct Trial {
     /// `None` unless this host still has the file with which the node has started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since_start: Option<SinceStart>,
+    /// Why the file in `--former-properties` doesn't count. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unused_former_file: Option<String>,
     /// The settings with a reference to a config provider that fails on this host.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unresolved: BTreeMap<String, Obstacle>,

@@ -214,13 +214,25 @@ impl Process {
     /// Whether the file has been written, replaced, removed or given other rights since the start.
     pub(super) fn has_changed(&self, file: &Path) -> Option<bool> {
         let path = self.path_in_proc(file.to_str()?);
-        // A start script can write the file before it becomes the JVM. A killed node leaves its lock file.
-        let read_at = self.locked.max((self.started()?, 0));
+        let read_at = self.read_at()?;
         let is_newer = |file: io::Result<fs::Metadata>| match file {
             Ok(file) => Some((file.ctime(), file.ctime_nsec()) > read_at),
             Err(error) => (error.kind() == io::ErrorKind::NotFound).then_some(true),
         };
         Some(is_newer(fs::metadata(&path))? || is_newer(fs::symlink_metadata(&path))?)
+    }
+
+    /// Whether the content of this file on the host is older than the process. A copy can keep that time.
+    pub(super) fn has_started_after(&self, file: &Path) -> bool {
+        let written = fs::metadata(file).ok().map(|it| (it.mtime(), it.mtime_nsec()));
+        written
+            .zip(self.read_at())
+            .is_some_and(|(written, read_at)| written <= read_at)
+    }
+
+    /// A start script can write the file before it becomes the JVM. A killed node leaves its lock file.
+    fn read_at(&self) -> Option<(i64, i64)> {
+        Some(self.locked.max((self.started()?, 0)))
     }
 
     /// The start time, in seconds since the epoch. It is rounded up, and the time of the boot is only known to the

@@ -88,10 +88,12 @@ fn proven_rights(file: NextFile<'_, '_>, gains: &Gains) -> Vec<Flaw> {
 fn hidden_rights(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
     let Comparison { file, before, .. } = comparison;
     let users = &file.trial.super_users;
+    let unused = file.trial.unused_former_file.as_ref();
+    let unused = unused.map_or_default(|reason| format!(". --former-properties doesn't count, because {reason}"));
     let doubt = |name: &str, clause: String| {
         let value = if name == SUPER_USERS { key(users) } else { String::new() };
         let flaw = file
-            .flaw(name, format!("{clause}, and Kafka hides its former value"))
+            .flaw(name, format!("{clause}, and Kafka hides its former value{unused}"))
             .keyed(&["hidden", name, &value]);
         (file.trial.is_running).then(|| flaw.doubt_on_any_host().cure(Cure::ShowFormerFile))
     };

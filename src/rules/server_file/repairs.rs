@@ -180,7 +180,7 @@ const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
         Cure::ShowFormerFile => (
             "show-former-file",
             "kraft-check compares hidden values itself if you ask on the host of the node, before you replace the file \
-             of its last start.",
+             of its last start. Afterward, pass its backup with --former-properties.",
         ),
         Cure::CompareWithOwnFile => (
             "compare-with-own-file",

@@ -155,6 +155,34 @@ fn file_that_widens_access_needs_an_acceptance() {
 }
 
 #[test]
+#[ignore = "needs a cluster, so only the release tier runs it"]
+fn backup_shows_the_super_users_of_a_file_that_was_edited_in_place() {
+    let bench = Bench::on_zookeeper(Login::Tls);
+    let (file, before) = (bench.lab.file(1).display().to_string(), bench.file(1));
+    bench
+        .lab
+        .paste(1, &format!("cp -p {file} {file}.kept && cp {file} {file}.late"));
+    let gate = format!("gate restart 1 --server-properties {file}");
+    let with_backup = |suffix| format!("{gate} --former-properties {file}.{suffix}");
+
+    fs::write(&file, format!("{before}\nnum.io.threads=9\n")).expect("a file");
+    bench.until(&with_backup("kept"), 0);
+    assert_eq!(bench.ask(&gate)["exit_code"], 3);
+    let late = bench.ask(&with_backup("late"));
+    assert!(
+        late["summary"].to_string().contains("written after the start"),
+        "{late:#}"
+    );
+
+    fs::write(&file, before.replace("User:node", "User:node;User:stranger")).expect("a file");
+    let closed = bench.until_blocked_by(&with_backup("kept"), "file-adds-no-access");
+    assert!(
+        closed["summary"].to_string().contains("rights to User:stranger"),
+        "{closed:#}"
+    );
+}
+
+#[test]
 #[ignore = "needs a firewall, so only the release tier runs it"]
 fn metadata_migration_needs_a_zookeeper_that_was_read() {
     network::isolated(&[KAFKA], || {

@@ -30,8 +30,9 @@ const PASSED_ON: [(&str, &str); 14] = [
 const OF_ROLLBACK: &str = "--controllers-stopped";
 
 /// The gate of the loop refuses these, because it asks a live cluster about all nodes.
-const REFUSED: [&str; 6] = [
+const REFUSED: [&str; 7] = [
     "--server-properties nodes/1.properties",
+    "--former-properties nodes/1.properties",
     "--override a=b",
     "--installed-as nodes/1.properties",
     "--restart-command true",
