@@ -137,6 +137,7 @@ pub(crate) fn every_variant() -> impl Iterator<Item = &'static Check> {
         &other_restarts::NO_OTHER_RESTART,
         &migration::soak::SOAK_PERIOD_SET,
         &NO_REPLACED_PARTITION,
+        purposes::of_installed_file(),
     ];
     let others = others
         .into_iter()

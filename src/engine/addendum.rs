@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::engine::check_result::{CheckResult, finding};
+use crate::engine::check_result::{CheckResult, evaluate_subject, finding};
 use crate::engine::reliance::Reliance;
 use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
@@ -17,6 +17,10 @@ use crate::report::action::Action;
 use crate::report::comparison::Comparison;
 use crate::report::{Finding, FindingStatus, Problem, Verdict, Warning};
 use crate::rules::migration::remedies::ACCEPT_RISK;
+use crate::rules::protective::protecting;
+use crate::rules::purposes;
+use crate::rules::server_file::NextFile;
+use crate::rules::server_file::installed::changes_by_file;
 
 /// A question hands in its addendum before the conclusion, so that no report is changed afterward.
 #[derive(Debug, Clone, Default)]
@@ -44,6 +48,29 @@ impl Addendum {
         match self.soak {
             Some(SoakState::Until(end)) if !self.objections.is_empty() => Some(end.since(now)),
             _ => None,
+        }
+    }
+
+    /// Objects to a next file that is installed, if its step must not be taken. Waiting wouldn't protect the cluster then.
+    pub(super) fn object_to_installed_file(&mut self, results: &[CheckResult], view: &ClusterView<'_>) {
+        let Some(file) = NextFile::of_question(view) else {
+            return;
+        };
+        let changes = changes_by_file(file);
+        let mut protective = changes.iter().copied().flat_map(protecting);
+        let has_failed = |id| {
+            results
+                .iter()
+                .any(|it| it.check.id == id && it.finding.status < FindingStatus::Unknown)
+        };
+        let stands = |it: &Objection| {
+            let is_accepted = it.waiver.is_some_and(|waiver| view.accepted.covering(waiver).is_some());
+            it.weight == Weight::Last && it.finding.status < FindingStatus::Unknown && !is_accepted
+        };
+        if protective.any(|check| has_failed(check.id)) || !changes.is_empty() && self.objections.iter().any(stands) {
+            let result = evaluate_subject(purposes::of_installed_file(), view, file.node);
+            self.objections
+                .extend(Objection::of_failure(&result, Weight::First, view));
         }
     }
 
@@ -77,6 +104,8 @@ pub(crate) enum Weight {
     Last,
     /// The objection joins the other reasons, unless the step is done.
     Equal,
+    /// The same, but the answer and its advice begin with the objection.
+    First,
     /// The objection replaces every other answer and its advice.
     Overriding,
 }
@@ -152,7 +181,7 @@ impl Objection {
     pub(crate) fn counts(&self, topic: QuestionKind, verdict: Verdict) -> bool {
         match self.weight {
             Weight::Last => matches!(topic, QuestionKind::Gate(_)) && verdict == Verdict::Complete,
-            Weight::Equal => verdict != Verdict::Done,
+            Weight::Equal | Weight::First => verdict != Verdict::Done,
             Weight::Overriding => true,
         }
     }
@@ -167,7 +196,7 @@ impl Objection {
 
     /// Whether this is the main reason. Only a check that blocks comes before it.
     pub(crate) fn leads(&self, verdict: Verdict) -> bool {
-        self.weight == Weight::Overriding || verdict != Verdict::Blocked
+        matches!(self.weight, Weight::First | Weight::Overriding) || verdict != Verdict::Blocked
     }
 }
 

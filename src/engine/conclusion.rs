@@ -162,6 +162,9 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
     }
     add_causes(&mut case.results, case.evaluator);
     let judgement = inquiry.judge(&case);
+    if matches!(case.question.kind, QuestionKind::Gate(_)) {
+        addendum.object_to_installed_file(&case.results, case.view());
+    }
     addendum
         .objections
         .retain(|objection| objection.counts(case.question.kind, judgement.verdict));
@@ -201,7 +204,10 @@ fn weigh(
     let overriding = objections
         .iter()
         .find(|objection| objection.weight == Weight::Overriding);
-    let leading = overriding.or_else(|| objections.iter().find(|objection| objection.leads(judgement.verdict)));
+    let first = objections.iter().find(|objection| objection.weight == Weight::First);
+    let leading = overriding
+        .or(first)
+        .or_else(|| objections.iter().find(|objection| objection.leads(judgement.verdict)));
     let summary = match leading {
         Some(objection) => summarize(objection.verdict(), objection.problem.clause.clone()),
         None => inquiry.summarize(case, &judgement),
@@ -236,7 +242,14 @@ fn plan(case: &Case<'_>, inquiry: &impl Inquiry, judgement: &Judgement, addendum
     if let Some(soak) = &addendum.soak {
         actions = soak.apply(actions);
     }
-    actions.extend(addendum.objections.iter().map(|objection| objection.action.clone()));
+    for objection in &addendum.objections {
+        let position = if objection.weight == Weight::First {
+            0
+        } else {
+            actions.len()
+        };
+        actions.insert(position, objection.action.clone());
+    }
     actions
 }
 

@@ -17,6 +17,7 @@ use crate::rules::restarts::transition::PROCESS_SETTLED;
 use crate::rules::restarts::turn::STEP_RESTARTS;
 use crate::rules::security::certificates::CERTIFICATES_VALID;
 use crate::rules::security::rights::CONTROLLERS_ADMIT_USER;
+use crate::rules::server_file::installed::NOT_INSTALLED;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 use crate::rules::zookeeper::dual_write::ZOOKEEPER_GETS_CHANGES;
 use crate::rules::zookeeper::obstacles::{ZOOKEEPER_CAN_STORE, ZOOKEEPER_HAS_PARTITIONS};
@@ -33,6 +34,11 @@ pub(crate) fn of_silent_node(kind: NodeKind) -> &'static Check {
 /// The check that a node fails while it starts or stops.
 pub(crate) fn of_transition() -> &'static Check {
     &PROCESS_SETTLED
+}
+
+/// The check that fails if a crash would take a step that does lasting harm.
+pub(crate) fn of_installed_file() -> &'static Check {
+    &NOT_INSTALLED
 }
 
 /// The check that is unknown if the snapshot lacks the data of a protective check.

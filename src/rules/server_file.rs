@@ -15,6 +15,7 @@ mod gains;
 pub mod host;
 pub mod image_format;
 pub mod images;
+pub(crate) mod installed;
 pub mod keystores;
 pub mod listener_names;
 pub mod logins;

@@ -81,6 +81,7 @@ mod verdicts {
         mod controllers;
         mod every_setting;
         mod former_values;
+        mod installed;
         mod next_file;
         mod retention;
         mod scale;

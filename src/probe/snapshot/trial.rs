@@ -106,6 +106,8 @@ pub enum Trait {
     Container,
     /// The file has `allow.everyone.if.no.acl.found=true`. Since format 13.
     AllowsEveryone,
+    /// The running node has started with other lines, and will read this very file at its next start. Since format 15.
+    Installed,
 }
 
 /// A comparison of two files, which includes the values that Kafka hides.

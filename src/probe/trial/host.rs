@@ -14,6 +14,7 @@ use super::{
 };
 use crate::kafka::connection::Limits;
 use crate::kafka::endpoint::is_local;
+use crate::kafka::files::is_same_file;
 use crate::kafka::model::topics::IdentifiedTopic;
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::Mode;
@@ -21,7 +22,7 @@ use crate::kafka::server_properties::settings::{LOG_DIRS, Listener, Settings, ZO
 use crate::probe::Plan;
 use crate::probe::history::NodeLogin;
 use crate::probe::snapshot::trial::{
-    Directory, DirectoryContent, Host, JAAS_FILE, NodeProcess, PROVIDER_FILES, Peer, Trial, ZOOKEEPER_STORES,
+    Directory, DirectoryContent, Host, JAAS_FILE, NodeProcess, PROVIDER_FILES, Peer, Trait, Trial, ZOOKEEPER_STORES,
     cluster_id_of,
 };
 use crate::probe::snapshot::{Endpoint, Partition};
@@ -60,6 +61,9 @@ impl Present {
         self.lend_zookeeper_login(file, &own, around);
         let holder = own.iter().find_map(|it| Process::using(&it.path));
         let process = describe_process(holder.as_ref(), &own, file, settings);
+        if trial.is_running && trial.changes.is_none() && is_installed(path, process.as_ref()) {
+            trial.traits.insert(Trait::Installed);
+        }
         let owner = || self.directories.iter().chain(&directories).find_map(disks::owner);
         let user = holder.as_ref().and_then(Process::user).or_else(owner);
         // After a start with `sudo`, the service starts the node as its usual user again.
@@ -283,6 +287,13 @@ fn describe_process(
     }
     let ports: Vec<u16> = listeners.iter().map(|listener| listener.port).collect();
     Some(holder.describe(file, &ports))
+}
+
+fn is_installed(tried: Option<&Path>, process: Option<&NodeProcess>) -> bool {
+    let installed = process.filter(|it| !it.has_next_file).and_then(|it| it.file.as_deref());
+    tried
+        .zip(installed)
+        .is_some_and(|(tried, installed)| is_same_file(tried, Path::new(installed)))
 }
 
 async fn is_any_here(endpoints: &[Endpoint], limits: Limits) -> Option<bool> {

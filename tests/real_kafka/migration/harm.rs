@@ -311,6 +311,18 @@ fn finalization_needs_a_soak_period() {
     lab.run_commands(CONTROLLER, &closed["next_actions"][0]);
     assert_eq!(ask(" --since soak.json --soak 72h")["exit_code"], 1);
     assert_eq!(ask(" --soak 0")["exit_code"], 0);
+
+    let (old, next) = (bench.file(CONTROLLER), bench.next_file("finalized", CONTROLLER));
+    let draft = lab.folder().join("draft.properties");
+    for (file, code) in [(draft, 1), (lab.file(CONTROLLER), 2)] {
+        fs::write(&file, &next).expect("a file");
+        let answer = ask(&format!(
+            " --since soak.json --soak 72h --server-properties {}",
+            file.display()
+        ));
+        assert_eq!(answer["exit_code"], code, "{answer:#}");
+    }
+    fs::write(lab.file(CONTROLLER), old).expect("a file");
     lab.eventually(|| {
         let answer = ask(" --since soak.json --soak 2s");
         require(answer["exit_code"] == 0, || format!("{answer:#}"))
