@@ -307,6 +307,9 @@ impl Cluster {
 
     /// Returns the next file.
     pub(super) fn damage(&self, scene: Scene, damage: &Damage) -> String {
+        if matches!(damage, Damage::Setting(_)) && self.release.starts_with("3.7") {
+            sleep(FIRST_CHECK_OF_3_7);
+        }
         damage.apply_to_node(self, scene.node);
         let written = (matches!(damage, Damage::Setting(_)) && scene.gate != "restart")
             .then(|| self.try_next_file(scene.gate, scene.node).ok());
