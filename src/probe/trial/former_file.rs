@@ -7,7 +7,7 @@ use super::process::Process;
 use crate::kafka::files::is_same_file;
 use crate::kafka::model::ReportedSetting;
 use crate::kafka::server_properties::ServerProperties;
-use crate::kafka::server_properties::settings::{BROKER_ID, NODE_ID, Settings, items};
+use crate::kafka::server_properties::settings::{ALLOW_EVERYONE, BROKER_ID, NODE_ID, SUPER_USERS, Settings, items};
 
 /// The file in `--former-properties`.
 #[derive(Debug, Clone)]
@@ -49,7 +49,11 @@ fn first_difference<'a>(lines: &Settings, reported: &'a [ReportedSetting]) -> Op
             (own, _) => !setting.is_in_file && own != Some(""),
         },
     };
-    reported.iter().find(differs).map(|setting| setting.name.as_str())
+    // Kafka only lists these two if the file has them.
+    let is_unlisted =
+        |name: &&str| lines.has(name) && !reported.is_empty() && reported.iter().all(|it| it.name != *name);
+    let different = reported.iter().find(differs).map(|setting| setting.name.as_str());
+    different.or_else(|| [SUPER_USERS, ALLOW_EVERYONE].into_iter().find(is_unlisted))
 }
 
 #[cfg(test)]
@@ -95,5 +99,6 @@ mod tests {
         assert!(refusal(same, before, Some(&path)).contains("next file itself"));
         assert!(refusal(&same.replace('8', "9"), before, None).ends_with("num.io.threads"));
         assert!(refusal("num.io.threads=8", before, None).ends_with("super.users"));
+        assert!(refusal(&format!("{same}\n{ALLOW_EVERYONE}=true"), before, None).ends_with(ALLOW_EVERYONE));
     }
 }
