@@ -20,12 +20,12 @@ use crate::facts::view::ClusterView;
 use crate::kafka::files::{watched, watched_between_waits};
 use crate::kafka::server_log::masking::Secrets;
 use crate::kafka::server_properties::ServerProperties;
-use crate::kafka::server_properties::settings::{Settings, ZOOKEEPER};
+use crate::kafka::server_properties::settings::{Mode, Settings, ZOOKEEPER};
 use crate::probe::pool::ConnectionPool;
 use crate::probe::snapshot::trial::Trial;
-use crate::probe::snapshot::{NodeId, Snapshot};
+use crate::probe::snapshot::{MetadataLog, NodeId, Snapshot};
 use crate::probe::trial::former_file::FormerFile;
-use crate::probe::trial::{Present, ServiceHints, Surroundings, node_id, restart};
+use crate::probe::trial::{KnownFiles, Present, ServiceHints, Surroundings, node_id, restart};
 use crate::probe::zookeeper::ConnectString;
 use crate::probe::{ContentPlan, Plan};
 use crate::report::{Report, exit};
@@ -40,6 +40,7 @@ pub(super) struct ServerFile {
     path: Option<PathBuf>,
     content: ServerProperties,
     former: Option<FormerFile>,
+    installed_as: Option<PathBuf>,
     /// Where `-o properties` writes the next file.
     next: Option<PathBuf>,
     /// The values of `--override`, or `None` if that flag isn't set.
@@ -87,6 +88,7 @@ impl ServerFile {
             path,
             content,
             former: former.transpose()?,
+            installed_as: step.unattended.installed_as.clone(),
             next,
             overrides: overrides(&step.overrides),
             restart_command: step.unattended.restart_command.clone(),
@@ -114,6 +116,7 @@ impl ServerFile {
                 path: Some(path.to_owned()),
                 content,
                 former: None,
+                installed_as: None,
                 next: None,
                 overrides,
                 restart_command: None,
@@ -145,19 +148,19 @@ impl ServerFile {
         let node = node.unwrap_or(Subject::Controller(self.id));
         let hints = ServiceHints {
             restart_command: self.restart_command.as_deref(),
-            files: [self.next.as_deref(), self.path.as_deref()],
+            files: [&self.next, &self.path, &self.installed_as].map(Option::as_deref),
         };
-        let mut present = Present::read(pool, plan, &self.surroundings(snapshot, node), &self.content, hints).await;
-        if let Some(former) = &self.former {
-            present.add_former_file(former, self.path.as_deref(), &self.surroundings(snapshot, node));
-        }
+        let around = self.surroundings(snapshot, node);
+        let mut present = Present::read(pool, plan, &around, &self.content, hints).await;
+        let overrides = self.overrides.as_deref().unwrap_or_default();
+        present.find_former_file(self.known_files(), &self.lines(), overrides, &around);
         let content = self
             .content
-            .for_node(present.reported(), self.surroundings(snapshot, node).node.is_some())
+            .for_node(present.reported(), around.node.is_some())
             .map_err(|reason| unusable(&self.path.clone().unwrap_or_default(), &reason))?;
         let mut file = content.clone();
         if let Some((next, (gate, arguments))) = self.next.as_ref().zip(step) {
-            let (trial, _) = present.try_lines(&file, self.overrides.as_deref(), &self.surroundings(snapshot, node));
+            let (trial, _) = present.try_lines(&file, self.overrides.as_deref(), &around);
             store(snapshot, Some(trial));
             let edits = edits_of_file(&GateQuery::new(gate, arguments, snapshot));
             file = file.edited(&edits).map_err(|reason| unusable(next, &reason))?;
@@ -183,6 +186,16 @@ impl ServerFile {
         Ok(file)
     }
 
+    /// With `-o properties`, the file in `--server-properties` is the present one.
+    fn known_files(&self) -> KnownFiles<'_> {
+        let path = self.path.as_deref();
+        KnownFiles {
+            backup: self.former.as_ref(),
+            installed: self.installed_as.as_deref().or(path.filter(|_| self.next.is_some())),
+            next: path.filter(|_| self.next.is_none()),
+        }
+    }
+
     fn surroundings<'a>(&self, snapshot: &'a Snapshot, node: Subject) -> Surroundings<'a> {
         let view = ClusterView::latest(snapshot);
         let brokers = view
@@ -205,7 +218,10 @@ impl ServerFile {
             .into_iter()
             .flat_map(|it| &it.listeners)
             .map(|it| &it.endpoint);
+        let last_run = view.log().ok().and_then(|log| last_run(log.records, node));
         Surroundings {
+            last_mode: last_run.map(|(mode, _)| mode),
+            registered_at: last_run.and_then(|(_, at)| at),
             addresses: probed.chain(registered).collect(),
             is_absent: !matches!(view.observed_life(node), Life::Runs(_) | Life::SeemsToRun),
             leads_alone: leads_alone(&view, self.id),
@@ -275,6 +291,31 @@ impl ServerFile {
         write_like(self.path.as_deref(), next, tried.bytes())
             .map_err(|error| CliError::new(&exit::OUTPUT, format!("can't write the output: {error}")))
     }
+}
+
+/// The mode and the time of the last registration. A broker without one has never left ZooKeeper.
+fn last_run(log: &MetadataLog, node: Subject) -> Option<(Mode, Option<i64>)> {
+    if let Subject::Controller(id) = node {
+        let own = log.controllers.iter().find(|it| it.id == id)?;
+        let mode = if own.zk_migration_ready {
+            Mode::MigratingController
+        } else {
+            Mode::Controller
+        };
+        return Some((mode, log.snapshot_end.is_none().then_some(own.at)));
+    }
+    let Some(own) = log.brokers.iter().find(|it| Some(it.id) == node.id()) else {
+        return Some((Mode::Zookeeper, None));
+    };
+    let mode = if own.migrating {
+        Mode::Migration
+    } else {
+        Mode::KraftBroker
+    };
+    Some((
+        mode,
+        log.snapshot_end.is_none_or(|end| own.epoch >= end).then_some(own.at),
+    ))
 }
 
 fn overrides(flags: &[Override]) -> Option<Vec<(String, String)>> {

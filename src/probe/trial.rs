@@ -31,7 +31,8 @@ use crate::kafka::model::{DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG, 
 use crate::kafka::security::Security;
 use crate::kafka::security::secret::embeds_secret;
 use crate::kafka::server_properties::settings::{
-    FROM_IMAGE, LOG_DIR, LOG_DIRS, Line, METADATA_DIR, PROTOCOL_VERSION, Settings, items, of_listener, without_listener,
+    FROM_IMAGE, LOG_DIR, LOG_DIRS, Line, METADATA_DIR, Mode, PROTOCOL_VERSION, Settings, items, of_listener,
+    without_listener,
 };
 use crate::kafka::server_properties::{Obstacle, ServerProperties, is_name};
 use crate::kafka::tcp::is_own_host;
@@ -39,7 +40,7 @@ use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::pool::{ConnectionPool, ProbeContext};
 use crate::probe::snapshot::trial::{Directory, OwnLogin, SinceStart, Trait, Trial};
 use crate::probe::snapshot::{Endpoint, Node, NodeId, NodeKind, Partition, Response};
-use crate::probe::trial::former_file::FormerFile;
+use crate::probe::trial::former_file::{FormerFile, LastStart, locked_at};
 use crate::probe::trial::jvm::NextJvm;
 use crate::probe::trial::process::Process;
 pub use crate::probe::trial::service::ServiceHints;
@@ -67,6 +68,20 @@ pub struct Surroundings<'a> {
     pub is_absent: bool,
     /// Whether the broker is the only in-sync replica of a partition whose followers run.
     pub leads_alone: bool,
+    /// The mode in the last registration of the node.
+    pub last_mode: Option<Mode>,
+    /// The time of that registration, in milliseconds since the epoch. `None` if a snapshot of the log has replaced it.
+    pub registered_at: Option<i64>,
+}
+
+/// The files that can show with which lines a node has last started.
+#[derive(Clone, Copy)]
+pub struct KnownFiles<'a> {
+    pub backup: Option<&'a FormerFile>,
+    /// The file that the node reads at a start, if the caller has named it.
+    pub installed: Option<&'a Path>,
+    /// `None` if kraft-check writes the next file.
+    pub next: Option<&'a Path>,
 }
 
 impl Surroundings<'_> {
@@ -83,8 +98,12 @@ pub struct Present {
     reported: Response<Vec<ReportedSetting>>,
     directories: Vec<Directory>,
     process: Option<Process>,
-    /// The lines in `--former-properties`, or why they don't count.
-    former_file: Option<Result<ServerProperties, String>>,
+    /// The lines with which the node has last started.
+    started: Option<ServerProperties>,
+    /// Why the file in `--former-properties` doesn't count.
+    unused_backup: Option<String>,
+    /// See [`Trait::OlderThanStart`].
+    is_older_than_start: bool,
     /// `None` for a node that responds or has a process.
     service: Option<ServiceStart>,
     jvm: NextJvm,
@@ -135,16 +154,83 @@ impl Present {
             directories,
             own_login: pool.network.security(NodeKind::Controller).clone(),
             jvm: NextJvm::of(process.as_ref(), service.as_ref()),
-            former_file: None,
+            started: process.as_ref().and_then(Process::started_file),
+            unused_backup: None,
+            is_older_than_start: false,
             service,
             process,
         }
     }
 
-    /// `next` is the path in `--server-properties`.
-    pub fn add_former_file(&mut self, former: &FormerFile, next: Option<&Path>, around: &Surroundings<'_>) {
-        let process = self.process.as_ref().filter(|_| around.node.is_some());
-        self.former_file = Some(former.prove(next, process, self.reported()));
+    /// Looks for the lines of the last start, unless the process of the node still has its file. `lines` are those of
+    /// the next file, and `overrides` those of a stopped node.
+    pub fn find_former_file(
+        &mut self,
+        files: KnownFiles<'_>,
+        lines: &Settings,
+        overrides: &[(String, String)],
+        around: &Surroundings<'_>,
+    ) {
+        if self.started.is_some() {
+            return;
+        }
+        let Some(start) = self.last_start(lines, overrides, around) else {
+            self.unused_backup = files
+                .backup
+                .map(|_| "this host doesn't show when the node has started".to_owned());
+            return;
+        };
+        if around.node.is_none() {
+            let installed = self
+                .service
+                .as_ref()
+                .and_then(|it| it.file.as_deref())
+                .or(files.installed);
+            self.started = installed.and_then(|path| start.unchanged(path));
+            let may_be_installed = files
+                .next
+                .filter(|path| installed.is_none() && !own_file::is_temporary(path));
+            self.is_older_than_start = may_be_installed.is_some_and(|path| start.unchanged(path).is_some());
+        }
+        match files
+            .backup
+            .filter(|_| self.started.is_none())
+            .map(|it| start.backup(it, files.next))
+        {
+            Some(Ok(started)) => self.started = Some(started),
+            refusal => self.unused_backup = refusal.and_then(Result::err),
+        }
+    }
+
+    /// A stopped node can have left three traces of a start. None of them is later than its last one.
+    fn last_start(
+        &self,
+        lines: &Settings,
+        overrides: &[(String, String)],
+        around: &Surroundings<'_>,
+    ) -> Option<LastStart> {
+        if around.node.is_some() {
+            let process = self.process.as_ref()?;
+            return Some(LastStart {
+                at: process.read_at()?,
+                overrides: process.overrides(),
+                reported: self.reported().to_vec(),
+                mode: None,
+            });
+        }
+        let directories = disks::identify(&lines.directories());
+        let own = directories.iter().find(|it| is_own(it, around))?;
+        let traces = [
+            locked_at(&own.path),
+            self.service.as_ref().and_then(|it| it.started),
+            around.registered_at.map(|ms| (ms / 1_000, ms % 1_000 * 1_000_000)),
+        ];
+        Some(LastStart {
+            at: traces.into_iter().flatten().max()?,
+            overrides: overrides.to_vec(),
+            reported: Vec::new(),
+            mode: around.last_mode,
+        })
     }
 
     /// Tries only the lines of the file, not the host, and also returns the whole configuration. Without `overrides`,
@@ -177,10 +263,7 @@ impl Present {
             .logins_without_line(settings.mode())
             .into_iter()
             .map(|login| login.listener);
-        let started = process.and_then(Process::started_file);
-        let started = started
-            .or_else(|| self.former_file.clone()?.ok())
-            .filter(|_| !file.is_of_container());
+        let started = self.started.as_ref().filter(|_| !file.is_of_container());
         let compare = |started: &ServerProperties| SinceStart {
             changed: started.changed_names(&file),
             loses_rights: started.loses_rights_in(&file),
@@ -191,6 +274,7 @@ impl Present {
             (overrides.is_some() || file.is_of_container()).then_some(Trait::OverridesKnown),
             file.is_of_container().then_some(Trait::Container),
             file.allows_everyone().then_some(Trait::AllowsEveryone),
+            self.is_older_than_start.then_some(Trait::OlderThanStart),
         ];
         // Another host has other certificates and keytabs.
         let user = users::of_controller(&file, &settings, around).filter(|user| !user.identity.is_of_host());
@@ -203,12 +287,11 @@ impl Present {
             settings,
             reported,
             is_running,
-            former: match &self.reported.result {
-                Ok(of_broker) if !is_running => {
-                    Some(public_values(of_broker, |it| it.is_in_file.then_some(&it.in_file)))
-                }
-                Err(_) if is_running => started.as_ref().map(|started| started.settings(|_| false)),
-                _ => None,
+            former: match (&self.reported.result, started) {
+                (Ok(_), _) if is_running => None,
+                (_, Some(started)) => Some(started.settings(|name| self.is_public(name))),
+                (Ok(of_broker), None) => Some(public_values(of_broker, |it| it.is_in_file.then_some(&it.in_file))),
+                (Err(_), None) => None,
             },
             dynamic: public_values(self.reported(), |it| {
                 let of_node = is_running.then_some(&it.for_node);
@@ -218,8 +301,8 @@ impl Present {
                     .find(|value| value.is_some())
             }),
             super_users: file.named_super_users(),
-            since_start: started.as_ref().map(compare),
-            unused_former_file: self.former_file.clone().and_then(Result::err),
+            since_start: started.map(compare),
+            unused_former_file: self.unused_backup.clone(),
             unresolved: file.unresolved(),
             traits: traits.into_iter().flatten().chain(self.jvm.traits()).collect(),
             ..Trial::default()

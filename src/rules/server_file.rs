@@ -225,6 +225,12 @@ impl<'v, 'a> NextFile<'v, 'a> {
         Some(self.reported_settings()).filter(|settings| self.trial.is_running && !settings.lines.is_empty())
     }
 
+    /// The same, but also for a stopped node whose host has that file.
+    fn own_former_settings(self) -> Option<Settings> {
+        let of_file = || self.trial.former.clone().filter(|_| self.trial.since_start.is_some());
+        self.running_settings().or_else(of_file)
+    }
+
     /// Kafka reports the name of a line with a password, but not its value.
     fn reported_settings(self) -> Settings {
         let in_file = self.trial.reported.result.iter().flatten().filter(|it| it.is_in_file);

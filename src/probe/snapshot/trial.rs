@@ -32,8 +32,8 @@ pub struct Trial {
     pub changes: Option<Vec<Difference>>,
     /// The properties that either file has. If the node doesn't run, they are from a broker, which knows their types.
     pub reported: Response<Vec<ReportedSetting>>,
-    /// The lines that stand in for a file that the node doesn't report: those with which its process has started, or
-    /// those of a broker if it doesn't run. Since format 14.
+    /// The lines that stand in for a file that the node doesn't report: those of its last start, or else those of a
+    /// broker if it doesn't run. Since format 14.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former: Option<Settings>,
     /// The dynamic values that replace the lines of any file. Since format 14.
@@ -108,6 +108,9 @@ pub enum Trait {
     AllowsEveryone,
     /// The running node has started with other lines, and will read this very file at its next start. Since format 15.
     Installed,
+    /// The next file of a stopped node hasn't changed since its last start, and no other file is known to be installed.
+    /// Since format 15.
+    OlderThanStart,
 }
 
 /// A comparison of two files, which includes the values that Kafka hides.

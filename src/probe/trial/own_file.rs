@@ -23,7 +23,7 @@ pub(super) fn unreadable(user: &User, process: Option<&NodeProcess>, tried: Opti
 }
 
 /// Puppet appends random characters to the name, and Ansible uses a hidden name or none with an extension.
-fn is_temporary(file: &Path) -> bool {
+pub(super) fn is_temporary(file: &Path) -> bool {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     name.starts_with('.') || !name.ends_with(".properties") || file.parent() == Some(Path::new("/tmp"))
 }

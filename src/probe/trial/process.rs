@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use procfs_core::net::{TcpNetEntries, TcpState};
@@ -11,6 +9,7 @@ use procfs_core::process::{Stat, Status};
 use procfs_core::{ExplicitSystemInfo, FromRead, FromReadSI, KernelStats};
 use rustix::process::{FlockType, fcntl_getlk};
 
+use super::former_file::{FileTime, has_changed_since, locked_at};
 use super::user::User;
 use crate::kafka::client_properties::kafka_opts::JvmOptions;
 use crate::kafka::files::{is_same_file, read_limited};
@@ -28,8 +27,8 @@ const KERNEL: ExplicitSystemInfo = ExplicitSystemInfo {
 
 pub(super) struct Process {
     folder: PathBuf,
-    /// When the lock file was created, in seconds and nanoseconds since the epoch.
-    locked: (i64, i64),
+    /// When the lock file was created.
+    locked: FileTime,
     arguments: Vec<String>,
 }
 
@@ -39,9 +38,8 @@ impl Process {
         // The device numbers in `/proc/locks` differ from those of the file on btrfs.
         let file = File::open(Path::new(directory).join(".lock")).ok()?;
         let holder = fcntl_getlk(&file, &FlockType::WriteLock.into()).ok()??;
-        let lock = file.metadata().ok()?;
         Some(Self {
-            locked: (lock.mtime(), lock.mtime_nsec()),
+            locked: locked_at(directory)?,
             ..Self::with_pid(holder.pid?.as_raw_nonzero().get().cast_unsigned())?
         })
     }
@@ -213,35 +211,23 @@ impl Process {
 
     /// Whether the file has been written, replaced, removed or given other rights since the start.
     pub(super) fn has_changed(&self, file: &Path) -> Option<bool> {
-        let path = self.path_in_proc(file.to_str()?);
-        let read_at = self.read_at()?;
-        let is_newer = |file: io::Result<fs::Metadata>| match file {
-            Ok(file) => Some((file.ctime(), file.ctime_nsec()) > read_at),
-            Err(error) => (error.kind() == io::ErrorKind::NotFound).then_some(true),
-        };
-        Some(is_newer(fs::metadata(&path))? || is_newer(fs::symlink_metadata(&path))?)
-    }
-
-    /// Whether the content of this file on the host is older than the process. A copy can keep that time.
-    pub(super) fn has_started_after(&self, file: &Path) -> bool {
-        let written = fs::metadata(file).ok().map(|it| (it.mtime(), it.mtime_nsec()));
-        written
-            .zip(self.read_at())
-            .is_some_and(|(written, read_at)| written <= read_at)
+        has_changed_since(&self.path_in_proc(file.to_str()?), self.read_at()?)
     }
 
     /// A start script can write the file before it becomes the JVM. A killed node leaves its lock file.
-    fn read_at(&self) -> Option<(i64, i64)> {
+    pub(super) fn read_at(&self) -> Option<FileTime> {
         Some(self.locked.max((self.started()?, 0)))
     }
 
-    /// The start time, in seconds since the epoch. It is rounded up, and the time of the boot is only known to the
-    /// second.
     fn started(&self) -> Option<i64> {
-        let ticks = Stat::from_file(self.folder.join("stat")).ok()?.starttime;
-        let boot = KernelStats::from_file("/proc/stat", &KERNEL).ok()?.btime;
-        (boot + ticks / KERNEL.ticks_per_second + 2).try_into().ok()
+        after_boot(Stat::from_file(self.folder.join("stat")).ok()?.starttime / KERNEL.ticks_per_second)
     }
+}
+
+/// Converts whole seconds since the boot to seconds since the epoch. Both are cut off, so the result is rounded up.
+pub(super) fn after_boot(seconds: u64) -> Option<i64> {
+    let boot = KernelStats::from_file("/proc/stat", &KERNEL).ok()?.btime;
+    (boot + seconds + 2).try_into().ok()
 }
 
 /// The arguments after the main class.

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{self, Path};
+use std::path::{self, Path, PathBuf};
 
+use super::former_file::FileTime;
+use super::process::after_boot;
 use super::restart::{command, systemd};
 use super::user::User;
 use crate::kafka::client_properties::kafka_opts::JvmOptions;
@@ -20,7 +22,7 @@ const READ_FIRST: [&str; 2] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"];
 pub struct ServiceHints<'a> {
     pub restart_command: Option<&'a str>,
     /// The properties files that the unit might start.
-    pub files: [Option<&'a Path>; 2],
+    pub files: [Option<&'a Path>; 3],
 }
 
 pub(super) struct ServiceStart {
@@ -29,6 +31,9 @@ pub(super) struct ServiceStart {
     pub(super) server_logs: Option<String>,
     /// `None` for root, and for a user that only a directory service knows.
     pub(super) user: Option<User>,
+    /// The properties file on the command line.
+    pub(super) file: Option<PathBuf>,
+    pub(super) started: Option<FileTime>,
 }
 
 impl ServiceStart {
@@ -45,6 +50,7 @@ impl ServiceStart {
             variables.extend(systemd_variables(&read_limited(Path::new(file)).unwrap_or_default()));
         }
         let mut start = Self::of(&variables, unit.start_command(), unit.user());
+        start.started = unit.started().and_then(after_boot).map(|seconds| (seconds, 0));
         if let Some(user) = start.user.as_mut().filter(|_| unit.adds_groups()) {
             user.groups = None;
         }
@@ -71,6 +77,10 @@ impl ServiceStart {
                 .map(ToOwned::to_owned)
                 .or_else(|| variables.get("LOG_DIR").cloned()),
             user: User::named(user).filter(|user| user.id != 0),
+            file: (command.split_whitespace().map(|word| word.trim_matches(['"', '\''])))
+                .find(|word| word.starts_with('/') && word.ends_with(".properties"))
+                .map(PathBuf::from),
+            started: None,
         }
     }
 }

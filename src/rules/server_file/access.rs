@@ -32,7 +32,7 @@ pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
 fn listeners(file: NextFile<'_, '_>) -> Vec<Flaw> {
     // Kafka 2 can have `port` instead of `listeners`, which the changes of the upgrade replace.
     let is_comparable = |before: &Settings| before.has(LISTENERS) || !before.has("port");
-    let Some(before) = file.running_settings().filter(is_comparable) else {
+    let Some(before) = file.own_former_settings().filter(is_comparable) else {
         return Vec::new();
     };
     let is_dynamic = |configs: &Configs| configs.dynamic.iter().any(|it| ADDRESSES.contains(&it.name.as_str()));
@@ -128,7 +128,7 @@ fn lost_login(file: NextFile<'_, '_>, before: &Settings, listener: &str) -> Opti
 }
 
 fn rights(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    let Some(before) = file.running_settings() else {
+    let Some(before) = file.own_former_settings() else {
         return Vec::new();
     };
     let is_gone = |name| before.has(name) && !file.settings.has(name);

@@ -3,7 +3,7 @@
 //! The former values come from the first of these:
 //!
 //! 1. The file that the running node reports.
-//! 2. The file with which it has started, if this host still has it.
+//! 2. The file of its last start, if this host still has it.
 //! 3. A running broker, for a stopped node or a controller. That proves nothing, so each flaw is only a doubt.
 //!
 //! A dynamic setting replaces its line on both sides. A node that has never run has nothing to lose, and
@@ -67,7 +67,7 @@ impl<'v, 'a> Comparison<'v, 'a> {
     fn of(file: NextFile<'v, 'a>) -> Option<Self> {
         let trial = file.trial;
         let (before, is_own) = match &trial.former {
-            Some(former) => (former.clone(), trial.is_running),
+            Some(former) => (former.clone(), trial.is_running || trial.since_start.is_some()),
             None if trial.is_running && trial.reported.result.is_ok() => (file.reported_settings(), true),
             None if !file.settings.mode().is_broker() => (settings_of_brokers(file.view)?, false),
             None => return None,

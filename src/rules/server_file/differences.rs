@@ -156,7 +156,7 @@ pub(crate) fn unreported_file(file: NextFile<'_, '_>) -> Option<String> {
 pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
     if running(file).is_empty() {
         let text = "a comparison with the former file, because the node doesn't report that file";
-        return (!file.trial.is_running).then(|| text.to_owned());
+        return (!file.trial.is_running && file.trial.since_start.is_none()).then(|| text.to_owned());
     }
     let is_hidden = |line: &&Line| {
         file.trial.changes.is_none() && line.number != FROM_IMAGE && file.is_new(&line.name) == Truth::Unknown

@@ -22,7 +22,9 @@ const DETAILS: [&str; 7] = [
     "TimeoutStopUSec",
     "KillMode",
 ];
-const START: [&str; 5] = [
+const STARTED: &str = "ExecMainStartTimestampMonotonic";
+const START: [&str; 6] = [
+    STARTED,
     "Environment",
     "EnvironmentFiles",
     "ExecStart",
@@ -118,6 +120,12 @@ impl Unit {
             }
         }
         variables.into_iter().collect()
+    }
+
+    /// The seconds from the boot to the last start. `None` if there was none since the boot.
+    pub(crate) fn started(&self) -> Option<u64> {
+        let microseconds: u64 = self.value(STARTED).parse().ok()?;
+        (microseconds > 0).then_some(microseconds / 1_000_000)
     }
 
     pub(crate) fn start_command(&self) -> &str {
