@@ -16,6 +16,7 @@ pub mod protocol;
 pub mod read_tracker;
 pub mod releases;
 pub mod response;
+pub(crate) mod rights;
 pub mod sasl;
 pub mod security;
 pub mod server_log;

@@ -179,6 +179,7 @@ impl ServerFile {
         present
             .try_host(plan, &whole, self.path.as_deref(), &mut trial, &around)
             .await;
+        Box::pin(present.test_privileges(&whole, &mut trial, &around)).await;
         if let Some(command) = &self.restart_command {
             restart::add_effect(command, &mut trial).await;
         }

@@ -2,19 +2,11 @@
 
 use crate::facts::view::ClusterView;
 use crate::kafka::security::user::{Identity, User};
-use crate::kafka::server_properties::settings::{ADVERTISED_LISTENERS, LISTENERS, Listener, items};
 use crate::probe::snapshot::{Node, NodeKind};
 
 /// `None` for a snapshot before format 14.
 pub(crate) fn own_user(view: &ClusterView<'_>, node: &Node) -> Option<User> {
-    let identity = view.probe.identities.get(&node.node_kind)?.clone();
-    let Ok(configs) = &node.configs.result else {
-        return Some(identity.user(|_| None));
-    };
-    let lists = [ADVERTISED_LISTENERS, LISTENERS].map(|name| items(configs.value(name).unwrap_or_default()));
-    let mut listeners = lists.into_iter().flatten().filter_map(Listener::parse);
-    let listener = listeners.find(|it| it.port == node.endpoint.port);
-    Some(configs.user(identity, listener.as_ref().map(|it| it.name.as_str())))
+    Some(node.user(view.probe.identities.get(&node.node_kind)?.clone()))
 }
 
 /// The nodes of one kind share their settings, so the first one that shows the name stands for all.

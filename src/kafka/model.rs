@@ -491,6 +491,11 @@ impl Configs {
         (!self.sources.is_empty()).then(|| source.unwrap_or(DEFAULT_CONFIG))
     }
 
+    /// Whether the node reports the setting with another source than Kafka's default, even if it hides the value.
+    pub(crate) fn has_line(&self, name: &str) -> bool {
+        self.source(name).is_some_and(|source| source != DEFAULT_CONFIG)
+    }
+
     /// Parses `controller.quorum.voters` (`1@host:port,2@host:port`) and `controller.quorum.bootstrap.servers`
     /// (`host:port,host:port`, 3.9 and newer). Skips invalid entries.
     pub fn controllers(&self) -> impl Iterator<Item = (Option<NodeId>, Endpoint)> {

@@ -13,6 +13,8 @@ use crate::kafka::model::STATIC_BROKER_CONFIG;
 use crate::kafka::protocol::LastBrokers;
 use crate::kafka::releases::changed_settings;
 use crate::kafka::security::kerberos::local_name;
+use crate::kafka::security::user::{Identity, User};
+use crate::kafka::server_properties::settings::{Listener, items};
 use crate::kafka::tcp::with_client_cert_hint;
 use crate::probe::controller_settings::CONTROLLER_SETTINGS;
 use crate::probe::internal_topics::{self, INTERNAL_TOPICS};
@@ -209,6 +211,17 @@ impl Node {
             .filter(|(_, endpoint)| *endpoint == self.endpoint)
             .map(|(id, _)| *id);
         self.configured_id.or_else(|| ids.next()).or_else(|| self.unlisted_id())
+    }
+
+    /// Who a login is to the listener at this address.
+    pub(crate) fn user(&self, identity: Identity) -> User {
+        let Ok(configs) = &self.configs.result else {
+            return identity.user(|_| None);
+        };
+        let lists = [ADVERTISED_LISTENERS, "listeners"].map(|name| items(configs.value(name).unwrap_or_default()));
+        let mut listeners = lists.into_iter().flatten().filter_map(Listener::parse);
+        let listener = listeners.find(|it| it.port == self.endpoint.port);
+        configs.user(identity, listener.as_ref().map(|it| it.name.as_str()))
     }
 
     /// The id that a broker without metadata has reported.

@@ -11,6 +11,7 @@ mod listeners;
 mod migration_state;
 mod own_file;
 mod partitions;
+mod privileges;
 mod process;
 pub mod restart;
 mod segments;

@@ -57,6 +57,9 @@ pub struct Trial {
     /// Why the file in `--former-properties` doesn't count. Since format 15.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unused_former_file: Option<String>,
+    /// Only tested without `since_start`. Since format 15.
+    #[serde(default)]
+    pub privileges: Privileges,
     /// The settings with a reference to a config provider that fails on this host.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unresolved: BTreeMap<String, Obstacle>,
@@ -77,6 +80,16 @@ pub struct Trial {
     /// `None` before format 12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub own_login: Option<OwnLogin>,
+}
+
+/// The rights without an ACL that the running nodes have shown to the logins of the gate.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Privileges {
+    pub super_users: BTreeSet<String>,
+    pub allows_everyone: bool,
+    /// Why a test has failed.
+    pub error: Option<Error>,
 }
 
 /// How kraft-check logs in at the controllers.

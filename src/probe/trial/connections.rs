@@ -141,12 +141,37 @@ pub(super) async fn try_all(
     [of_controllers, of_brokers, of_zookeeper, of_itself].concat()
 }
 
+/// Connects with the login of the node. `None` if only Java can use that login.
+pub(super) async fn log_in(
+    file: &ServerProperties,
+    settings: &Settings,
+    peer: Peer,
+    endpoint: &Endpoint,
+    limits: Limits,
+) -> Result<Option<Connection>, Error> {
+    let listener = peer.listener(settings).unwrap_or_default();
+    let tls = settings.uses_tls(&listener).then(|| file.client_tls(&listener));
+    let login = settings
+        .uses_sasl(&listener)
+        .then(|| file.client_login(&listener, peer.mechanism(settings)));
+    let (Ok(transport), Ok(login)) = (transport(tls), login.transpose()) else {
+        return Ok(None);
+    };
+    let security = Security { login, ..transport };
+    let tcp = tcp::connect_within(endpoint, limits, limits.request_timeout).await?;
+    let stream = within(limits, "TLS handshake", tcp::secure(Box::new(tcp), endpoint, &security)).await?;
+    let mut connection = Connection::new(stream, None, limits);
+    connection.api_versions().await.result?;
+    connection.log_in(&endpoint.host, &security).await?;
+    Ok(Some(connection))
+}
+
 fn has_other_cluster(attempt: &Attempt) -> bool {
     matches!(&attempt.outcome, Outcome::Failed(error) if error.kind == ErrorKind::WrongZookeeper)
 }
 
 /// Where followers connect to the running broker. The file is only used if the broker doesn't report its settings.
-fn own_address(settings: &Settings, around: &Surroundings<'_>) -> Option<Endpoint> {
+pub(super) fn own_address(settings: &Settings, around: &Surroundings<'_>) -> Option<Endpoint> {
     let listener = settings.inter_broker_listener();
     let reported = around
         .node
@@ -269,13 +294,14 @@ impl Client {
             Ok(security) => security,
             Err(obstacle) => return Ok(Outcome::Obstacle(obstacle.clone())),
         };
-        let stream = self
-            .within_limit("TLS handshake", tcp::secure(Box::new(tcp), endpoint, security))
-            .await?;
+        let stream = within(
+            self.limits,
+            "TLS handshake",
+            tcp::secure(Box::new(tcp), endpoint, security),
+        )
+        .await?;
         if peer == Peer::Zookeeper {
-            return self
-                .within_limit("answer", self.try_zookeeper(stream, endpoint, security))
-                .await;
+            return within(self.limits, "answer", self.try_zookeeper(stream, endpoint, security)).await;
         }
         *subject = stream.subject();
         let mut connection = Connection::new(stream, None, self.limits);
@@ -368,11 +394,11 @@ impl Client {
             Some(_) => Ok(outcome),
         }
     }
+}
 
-    async fn within_limit<T>(&self, awaited: &str, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-        let timed_out = |_| Error::new(ErrorKind::TimedOut, self.limits.timeout_reason(awaited));
-        timeout_at(self.limits.request_deadline(), Box::pin(work))
-            .await
-            .map_err(timed_out)?
-    }
+async fn within<T>(limits: Limits, awaited: &str, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    let timed_out = |_| Error::new(ErrorKind::TimedOut, limits.timeout_reason(awaited));
+    timeout_at(limits.request_deadline(), Box::pin(work))
+        .await
+        .map_err(timed_out)?
 }

@@ -189,7 +189,7 @@ pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
     if !file.settings.has(AUTHORIZER) {
         return None;
     }
-    if file.running_settings().is_none() {
+    if file.own_former_settings().is_none() {
         return unknown_super_users(file);
     }
     let name = RIGHTS.into_iter().find(|name| file.is_new(name) == Truth::Unknown)?;

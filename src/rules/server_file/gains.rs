@@ -9,7 +9,7 @@ use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ALLOW_EVERYONE, AUTHORIZER, LISTENERS, Listener, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
     of_listener, split_prefix,
 };
-use crate::probe::snapshot::trial::{Gains, Trait};
+use crate::probe::snapshot::trial::{Gains, Trait, Trial};
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::comparison::{Comparison, judge, lost_duties};
 use crate::rules::server_file::flaw::{Cure, Flaw};
@@ -83,35 +83,54 @@ fn proven_rights(file: NextFile<'_, '_>, gains: &Gains) -> Vec<Flaw> {
     of_users.into_iter().chain(of_everyone).collect()
 }
 
-/// Kafka reports that the former file had these lines, but hides their values. No node shows the former values of a
-/// stopped node, which must still be able to start.
+/// Kafka reports that the former file had these lines, but hides their values. The doubt leaves out the users whose
+/// rights a node has shown. Those differ between the hosts, so its code stands for the whole lines.
 fn hidden_rights(comparison: &Comparison<'_, '_>) -> Vec<Flaw> {
     let Comparison { file, before, .. } = comparison;
-    let users = &file.trial.super_users;
+    let Trial {
+        super_users,
+        privileges,
+        traits,
+        ..
+    } = file.trial;
+    let (mut flaws, mut doubted) = (Vec::new(), Vec::new());
+    let users = super_users - &privileges.super_users;
+    match (users.is_empty(), before.has(SUPER_USERS) || comparison.has_other_role()) {
+        (true, _) => {}
+        (false, true) => doubted.push((SUPER_USERS, format!("gives all rights to {}", all(&users)))),
+        (false, false) => flaws.push(new_super_users(*file, &users)),
+    }
+    let allows_everyone = traits.contains(&Trait::AllowsEveryone);
+    match (
+        allows_everyone && !privileges.allows_everyone,
+        before.has(ALLOW_EVERYONE),
+    ) {
+        (false, _) => {}
+        (true, true) => doubted.push((ALLOW_EVERYONE, "is true".to_owned())),
+        (true, false) => flaws.push(open_to_everyone(*file)),
+    }
+    // A node that has never run has no former file that could settle the doubt.
+    let is_settled = traits.contains(&Trait::OlderThanStart) || file.is_new_controller() || file.is_new_broker();
+    if let Some(doubt) = describe_hidden(*file, &doubted).filter(|_| !is_settled) {
+        let doubt = doubt.keyed(&["hidden", &key(super_users), &allows_everyone.to_string()]);
+        flaws.push(doubt.doubt_on_any_host().cure(Cure::ShowFormerFile));
+    }
+    flaws
+}
+
+/// `lines` are the names of the settings, each with what it allows.
+fn describe_hidden(file: NextFile<'_, '_>, lines: &[(&str, String)]) -> Option<Flaw> {
+    let ((name, first), others) = lines.split_first()?;
+    let others: String = others
+        .iter()
+        .flat_map(|(name, clause)| [", ", name, " ", clause])
+        .collect();
     let unused = file.trial.unused_former_file.as_ref();
     let unused = unused.map_or_default(|reason| format!(". --former-properties doesn't count, because {reason}"));
-    let doubt = |name: &str, clause: String| {
-        let value = if name == SUPER_USERS { key(users) } else { String::new() };
-        let flaw = file
-            .flaw(name, format!("{clause}, and Kafka hides its former value{unused}"))
-            .keyed(&["hidden", name, &value]);
-        (file.trial.is_running).then(|| flaw.doubt_on_any_host().cure(Cure::ShowFormerFile))
-    };
-    let of_users = if users.is_empty() {
-        None
-    } else if before.has(SUPER_USERS) || comparison.has_other_role() {
-        doubt(SUPER_USERS, format!("gives all rights to {}", all(users)))
-    } else {
-        Some(new_super_users(*file, users))
-    };
-    let of_everyone = if !file.trial.traits.contains(&Trait::AllowsEveryone) {
-        None
-    } else if before.has(ALLOW_EVERYONE) {
-        doubt(ALLOW_EVERYONE, "is true".to_owned())
-    } else {
-        Some(open_to_everyone(*file))
-    };
-    of_users.into_iter().chain(of_everyone).collect()
+    Some(file.flaw(
+        name,
+        format!("{first}{others}, and Kafka hides what applied before{unused}"),
+    ))
 }
 
 fn new_super_users(file: NextFile<'_, '_>, users: &BTreeSet<String>) -> Flaw {
