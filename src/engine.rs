@@ -17,6 +17,7 @@ pub mod gate;
 pub mod gate_answer;
 mod impact;
 pub(crate) mod lasting;
+mod lasting_doubts;
 pub(crate) mod metadata_state;
 pub(crate) mod nodes;
 pub(crate) mod outages;

@@ -424,6 +424,8 @@ pub struct Report {
     pub access_denied: bool,
     /// Whether the verdict stays unknown until the command gets another flag.
     pub lacks_flag: bool,
+    /// Whether the verdict of a gate stays unknown, because only a person can rule out its doubts.
+    pub needs_person: bool,
     /// How long the soak period keeps the gate closed at least.
     pub opens_in: Option<Duration>,
     /// The value of `--soak-receipt` for the gates on other hosts.

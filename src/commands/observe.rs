@@ -164,7 +164,7 @@ pub(super) fn observe_or_load(
                 }
                 if let Some(goal) = goal {
                     tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
-                    if pool.history.zookeeper_login.get().is_some() && needs_login_of_node(&snapshot) {
+                    if can_read_more_as_node(&pool, &snapshot) {
                         snapshot = observe(&plan).await?;
                         tried = goal.try_file(&mut snapshot, &pool, &plan).await?;
                     }
@@ -197,11 +197,11 @@ pub(super) fn observe_or_load(
     })
 }
 
-/// Whether ZooKeeper has hidden a part of its content. Only the trial of a file finds the login for it.
-fn needs_login_of_node(snapshot: &Snapshot) -> bool {
+/// Whether ZooKeeper has hidden a part of its content, and the trial of a file has since found the login for it.
+pub(super) fn can_read_more_as_node(pool: &ConnectionPool, snapshot: &Snapshot) -> bool {
     let contents = snapshot.probes.iter().flat_map(|probe| &probe.content);
     let mut of_zookeeper = contents.flat_map(|content| &content.zookeeper.result);
-    of_zookeeper.any(|content| !content.denied.is_empty())
+    pool.history.zookeeper_login.get().is_some() && of_zookeeper.any(|content| !content.denied.is_empty())
 }
 
 pub(super) fn recorded(since: Option<&Path>) -> Result<Option<Snapshot>, CliError> {

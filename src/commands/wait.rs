@@ -9,7 +9,7 @@ use tokio::time::{Instant, interval, sleep};
 use crate::cli::config::{self, CliError, Live, Waiting};
 use crate::cli::waiting::WaitArgs;
 use crate::commands::hooks::Hooks;
-use crate::commands::observe::{Purpose, is_content_due, remark, snapshot_for};
+use crate::commands::observe::{Purpose, can_read_more_as_node, is_content_due, remark, snapshot_for};
 use crate::commands::one_shot::with_connection;
 use crate::commands::runtime::{block_on, interrupted_error};
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
@@ -223,16 +223,19 @@ impl Waiter {
     ) -> Result<(Report, Snapshot, Option<ServerProperties>), CliError> {
         let (report, snapshot) = self.judge(network, Content::IfDue).await?;
         let file_decides = self.goal.starts_controllers() || is_node_away(&report);
-        let is_waiting = matches!(report.verdict, Verdict::NotYet | Verdict::Unknown) && !file_decides;
+        // The file can settle a doubt that would end the wait.
+        let is_waiting =
+            matches!(report.verdict, Verdict::NotYet | Verdict::Unknown) && !file_decides && !report.needs_person;
         if !self.goal.has_file() || self.last.is_some() && is_waiting {
             return Ok((report, snapshot, None));
         }
         let with_file = self.try_file(snapshot, network).await?;
         let may_open = |report: &Report| report.verdict == Verdict::Complete || is_content_due(&self.goal, report);
-        if may_open(&report) || !may_open(&with_file.0) {
+        let opens_by_file = !may_open(&report) && may_open(&with_file.0);
+        if !opens_by_file && !can_read_more_as_node(network, &with_file.1) {
             return Ok(with_file);
         }
-        // Only the file opens the gate, so the snapshot still lacks what an open gate needs.
+        // The snapshot still lacks what an open gate needs.
         let (_, snapshot) = self.judge(network, Content::Always).await?;
         self.try_file(snapshot, network).await
     }

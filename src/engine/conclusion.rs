@@ -13,6 +13,7 @@ use crate::engine::evaluator::Evaluator;
 use crate::engine::failed_requests::{cluster_id, latencies};
 use crate::engine::impact::blame;
 use crate::engine::lasting;
+use crate::engine::lasting_doubts::needs_person;
 use crate::engine::metadata_state::metadata_state;
 use crate::engine::nodes::nodes;
 use crate::engine::problems::{add_new, find_problems, finding_problem};
@@ -333,10 +334,8 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
     } else {
         Permit::default()
     };
-    let is_denied = case
-        .results
-        .iter()
-        .any(|it| it.error_kind().is_some_and(ErrorKind::is_access_denied));
+    let mut errors = case.results.iter().filter_map(CheckResult::error_kind);
+    let is_denied = errors.any(ErrorKind::is_access_denied);
     let mut deciding = case.results.iter().filter(|it| it.closes_gate());
     let is_too_large = deciding.any(|it| it.error_kind() == Some(ErrorKind::TooLarge));
     let faults: Vec<Problem> = problems.iter().filter(|problem| problem.is_fault()).cloned().collect();
@@ -348,6 +347,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         reliance.warnings(view),
         addendum.warnings,
     ];
+    let needs_person = is_gate && verdict == Verdict::Unknown && needs_person(&case.results, view);
     Report {
         stage: case.coverage.stage,
         stages: case.coverage.stage_verdicts(),
@@ -372,6 +372,7 @@ fn report(case: Case<'_>, inquiry: &impl Inquiry, conclusion: Conclusion, addend
         verdict,
         access_denied: verdict == Verdict::Unknown && is_denied && addendum.objections.is_empty(),
         lacks_flag,
+        needs_person,
         opens_in,
         soak_receipt: addendum.soak_receipt.filter(|_| is_gate),
         is_too_large,

@@ -265,7 +265,9 @@ impl Wait {
             Next::End(WaitEnd::Refused)
         } else if self.series.is_some_and(|series| series.probes >= samples) && self.stable(ended) >= stable_for {
             Next::End(WaitEnd::Complete)
-        } else if self.blocked >= blocked_samples {
+        } else if self.blocked >= blocked_samples
+            || probe.report.needs_person && exit::for_report(probe.report) == &exit::BLOCKED
+        {
             Next::End(WaitEnd::Blocked)
         } else if probe
             .report

@@ -29,7 +29,7 @@ pub static BLOCKED: Exit = exit(
     2,
     "blocked",
     false,
-    "a dangerous situation, or something that a person must change first",
+    "a dangerous situation, or something that a person must change or rule out first",
 );
 pub static UNKNOWN: Exit = exit(
     3,
@@ -90,7 +90,7 @@ const fn exit(code: u8, name: &'static str, retryable: bool, when: &'static str)
     }
 }
 
-/// A missing permission or flag and a size limit replace unknown, but no other verdict. After a wait, only the reason for its end counts.
+/// An unknown verdict that no retry can change has another code than 3. After a wait, only the reason for its end counts.
 pub fn for_report(report: &Report) -> &'static Exit {
     if let Some(WaitSummary { ended_by, .. }) = report.wait {
         return for_wait(ended_by);
@@ -103,6 +103,7 @@ pub fn for_report(report: &Report) -> &'static Exit {
         Verdict::Unknown if report.access_denied => &DENIED,
         Verdict::Unknown if report.lacks_flag => &USAGE,
         Verdict::Unknown if report.is_too_large => &CONFIG,
+        Verdict::Unknown if report.needs_person => &BLOCKED,
         Verdict::Unknown => &UNKNOWN,
     }
 }
@@ -127,6 +128,8 @@ pub fn for_wait(ended_by: WaitEnd) -> &'static Exit {
 pub fn for_monitoring(report: &Report) -> &'static Exit {
     match for_report(report) {
         _ if report.is_status() => for_status(report),
+        // A doubt is no reason to page.
+        exit if exit == &BLOCKED && report.needs_person => &UNKNOWN,
         // Monitoring plugins have no code for "done".
         exit if exit == &DONE => &COMPLETE,
         exit => exit,

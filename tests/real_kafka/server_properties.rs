@@ -29,7 +29,7 @@ const LISTENER: &str = "listeners-open";
 const LOGIN: &str = "node-login-works";
 const NETWORK: &str = "node-reaches-peers";
 /// Only Java knows whether its own authorities include that of the peers.
-const WITHOUT_TRUSTSTORE: (i32, &str) = (3, "the file has no truststore");
+const WITHOUT_TRUSTSTORE: (i32, &str) = (2, "the file has no truststore");
 
 /// A mistake is a line, or `-PREFIX` for the lines that are missing. Several are separated by ` + `.
 #[test]

@@ -401,7 +401,7 @@ impl Replay {
         let mut options = String::new();
         loop {
             let answer = self.ask(&format!("{gate}{options}"), step, id);
-            let Some(ids) = printed_acceptance(&answer).filter(|ids| answer["exit_code"] == 3 && is_lasting(ids))
+            let Some(ids) = printed_acceptance(&answer).filter(|ids| answer["verdict"] == "unknown" && is_lasting(ids))
             else {
                 return options;
             };

@@ -40,7 +40,7 @@ fn try_host(version: &str) {
         "restart",
         2,
         &format!("{good}\nsocket.send.buffer.bytes=-102400"),
-        (3, "Kafka doesn't check"),
+        (2, "Kafka doesn't check"),
     );
 
     bench.lab.paste(2, "chmod 600 node1.pem");
@@ -86,7 +86,7 @@ fn try_host(version: &str) {
 
 fn references(bench: &Bench, good: &str) {
     let unresolved = format!("{good}\n{PROVIDERS}\nadvertised.listeners=PLAINTEXT://${{env:POD}}:9092");
-    bench.closed("restart", 2, &unresolved, (3, "POD isn't set"));
+    bench.closed("restart", 2, &unresolved, (2, "POD isn't set"));
     bench.closed(
         "restart --accept file-is-valid",
         2,
@@ -130,7 +130,7 @@ fn stopped_broker_never_starts_empty() {
     bench.lab.stop(&[2]);
     bench.lab.await_brokers();
     for directory in ["/nowhere", "./data"] {
-        bench.closed("restart", 2, &format!("{good}\nlog.dirs={directory}"), (3, "log.dirs"));
+        bench.closed("restart", 2, &format!("{good}\nlog.dirs={directory}"), (2, "log.dirs"));
     }
     let named = format!("restart -b {},2@{}", bench.lab.broker(1), bench.lab.broker(2));
     bench.lab.forget(2);
@@ -144,7 +144,7 @@ fn stopped_broker_never_starts_empty() {
         &named,
         2,
         &format!("{good}\nlog.dirs={},/nowhere", bench.lab.data(2).display()),
-        (3, "misspelled"),
+        (2, "misspelled"),
     );
     bench.require_open("restart", 2, &good).expect("an open gate");
 }
@@ -181,7 +181,7 @@ fn new_controller_gets_its_file_and_needs_its_own_disk() {
 
     bench.lab.drop_privileges(CONTROLLER);
     bench.lab.paste(CONTROLLER, &format!("chown {OTHER_USER} {CONTROLLER}"));
-    let of_root = bench.closed(GATE, CONTROLLER, &file, (3, "belongs to root"));
+    let of_root = bench.closed(GATE, CONTROLLER, &file, (2, "belongs to root"));
     bench.exits_with(CONTROLLER, &file);
     bench.lab.paste(CONTROLLER, chown_of(&of_root));
     bench.require_open(GATE, CONTROLLER, &file).expect("an open gate");

@@ -123,7 +123,7 @@ fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
         ),
     );
     let foreign = bench.file(1).replace(ACL_AUTHORIZER, CLASS);
-    bench.closed("restart", 1, &foreign, (3, "hasn't loaded yet"));
+    bench.closed("restart", 1, &foreign, (2, "hasn't loaded yet"));
     bench
         .require_open("restart --accept plug-ins-load", 1, &foreign)
         .expect("an open gate");

@@ -48,9 +48,9 @@ fn unknown_image_and_continued_comment_are_doubts() {
     let held = HeldRehearsal::at("nothing-begun", "");
     assert_answer(&held, RESTART, BROKER, 0, "Open");
     let unknown = BROKER.replace("confluentinc/cp-", "wurstmeister/");
-    assert_answer(&held, RESTART, &unknown, 3, "whose scripts kraft-check doesn't know");
+    assert_answer(&held, RESTART, &unknown, 2, "whose scripts kraft-check doesn't know");
     let skipped = format!("{BROKER}# old \\\nKAFKA_NUM_IO_THREADS=4\n");
-    assert_answer(&held, RESTART, &skipped, 3, "follows a comment");
+    assert_answer(&held, RESTART, &skipped, 2, "follows a comment");
 }
 
 /// With quadratic time, this test would take minutes.
@@ -62,7 +62,7 @@ fn lines_that_only_systemd_continues_are_read_once() {
         &held,
         RESTART,
         &format!("{BROKER}{}", line.repeat(9_900)),
-        3,
+        2,
         "line 6 has quotes",
     );
 }
@@ -99,7 +99,7 @@ fn line_that_the_readers_disagree_about_is_unknown_until_the_file_names_one() {
         (
             "KAFKA_NUM_IO_THREADS=${N:-2}",
             "line 6: KAFKA_NUM_IO_THREADS has a $",
-            [2, 3, 2],
+            [2, 2, 2],
         ),
         (
             "KAFKA_NUM_IO_THREADS=2 # two",
@@ -107,16 +107,16 @@ fn line_that_the_readers_disagree_about_is_unknown_until_the_file_names_one() {
             [2, 0, 2],
         ),
         ("KAFKA_BROKER_ID=\"1\"", "line 6: KAFKA_BROKER_ID has quotes", [2, 0, 0]),
-        ("export KAFKA_NUM_PARTITIONS=1", "begins with export", [3, 0, 3]),
-        ("KAFKA_NUM_PARTITIONS =1", "has a blank before =", [3, 0, 0]),
-        ("KAFKA_NUM_PARTITIONS: 1", "has a colon", [3, 0, 3]),
-        ("KAFKA_BROKER_RACK=a\\\nb", "systemd joins the next line", [3, 3, 0]),
+        ("export KAFKA_NUM_PARTITIONS=1", "begins with export", [2, 0, 2]),
+        ("KAFKA_NUM_PARTITIONS =1", "has a blank before =", [2, 0, 0]),
+        ("KAFKA_NUM_PARTITIONS: 1", "has a colon", [2, 0, 2]),
+        ("KAFKA_BROKER_RACK=a\\\nb", "systemd joins the next line", [2, 2, 0]),
         ("KAFKA_BROKER_RACK=a\\b", "has a backslash", [0, 0, 0]),
-        ("hushhush\";", "line 6 isn't NAME=VALUE", [3, 3, 3]),
+        ("hushhush\";", "line 6 isn't NAME=VALUE", [2, 2, 2]),
     ];
     for (line, words, codes) in all_or_some(lines) {
         let file = format!("{BROKER}{line}\n");
-        assert_answer(&held, RESTART, &file, 3, words);
+        assert_answer(&held, RESTART, &file, 2, words);
         assert_answer(
             &held,
             &format!("{RESTART} --accept file-is-valid"),
@@ -145,7 +145,7 @@ fn placeholder_in_any_line_can_be_accepted() {
     let held = HeldRehearsal::at("nothing-begun", "");
     for (variable, _) in BROKER.lines().filter_map(|line| line.split_once('=')) {
         let file = format!("{BROKER}{variable}=${{X}}\n# kraft-check reader: compose");
-        assert_answer(&held, RESTART, &file, 3, &format!("{variable} has a placeholder"));
+        assert_answer(&held, RESTART, &file, 2, &format!("{variable} has a placeholder"));
         assert_answer(&held, &format!("{RESTART} --accept file-is-valid"), &file, 0, "Open");
     }
 }
@@ -167,7 +167,7 @@ fn brokers_follow_the_rules_of_their_image() {
         ),
         (
             format!("{bitnami}BROKER_ID_COMMAND=hostname"),
-            3,
+            2,
             "line 6 has a command",
         ),
         (without(&bitnami, "ADVERTISED"), 0, "Bitnami's image"),
@@ -197,7 +197,7 @@ fn brokers_follow_the_rules_of_their_image() {
             "can't run a ZooKeeper broker",
         ),
         // A simulated node doesn't report its file.
-        (without(BROKER, "image"), 3, "--accept directories-moved,file-fits-step"),
+        (without(BROKER, "image"), 2, "--accept directories-moved,file-fits-step"),
     ] {
         assert_answer(&held, RESTART, &file, code, words);
     }
@@ -222,7 +222,7 @@ fn rollback_of_a_kraft_broker_needs_the_name_of_its_image() {
     let held = HeldRehearsal::at("again-all-on-kraft", "--brokers 3");
     assert_answer(&held, GATE, &file, 0, "Open");
     let unnamed = without(&file, "image");
-    assert_answer(&held, GATE, &unnamed, 3, "might have Apache's image");
+    assert_answer(&held, GATE, &unnamed, 2, "might have Apache's image");
     assert_answer(&held, &format!("{GATE} --accept file-is-valid"), &unnamed, 0, "Open");
 }
 

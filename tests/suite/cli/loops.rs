@@ -216,7 +216,7 @@ fn strict_gate_needs_consent_if_it_cannot_compare_the_file() {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 2 --files nodes");
     for (flags, code, readiness) in [
         ("", 0, "fits"),
-        ("--strict", 3, "flawed"),
+        ("--strict", 2, "flawed"),
         ("--strict --accept only-changes-of-step", 0, "fits"),
     ] {
         let gate = format!(
