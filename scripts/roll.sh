@@ -112,6 +112,9 @@ ask_gate() { # flags
     if [ "$STEP" = restart ] && [ -e "$state/start" ]; then
         set -- "$@" --restarted-since "$state/start"
     fi
+    if calls_host_script; then
+        set -- "$@" --repeated-on-hosts
+    fi
     # shellcheck disable=SC2086 # a step can have two words, such as upgrade 4.4
     ask gate $STEP "$@"
 }

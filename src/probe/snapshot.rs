@@ -106,6 +106,9 @@ pub struct Expected {
     /// `--strict`.
     #[serde(skip)]
     pub is_strict: bool,
+    /// Whether a loop asks again on the host of each node, before it restarts that node.
+    #[serde(skip)]
+    pub is_repeated_on_hosts: bool,
     /// `--installed-as`, with all symbolic links resolved.
     #[serde(skip)]
     pub installed_as: Option<String>,

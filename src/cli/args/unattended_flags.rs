@@ -31,4 +31,7 @@ pub struct UnattendedFlags {
     #[arg(long, value_name = "IDS", value_parser = node_ids)]
     #[arg(help_heading = ADVANCED, hide_short_help = true)]
     pub own_restarts: Option<BTreeSet<NodeId>>,
+    /// The host of each node asks again with its file, and compares what ZooKeeper only shows to the nodes
+    #[arg(long, hide = true)]
+    pub repeated_on_hosts: bool,
 }

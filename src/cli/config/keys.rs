@@ -8,7 +8,7 @@ pub(crate) const PROOF: &str = "soak-proof";
 pub(crate) const NODE_IDS: [&str; 2] = ["expect-brokers", "expect-controllers"];
 
 /// Only the command line sets these flags, because a leftover value would silently change later runs.
-pub(crate) const FOR_ONE_RUN: [&str; 32] = [
+pub(crate) const FOR_ONE_RUN: [&str; 33] = [
     "restart",
     "skip",
     "leaders-back",
@@ -39,6 +39,7 @@ pub(crate) const FOR_ONE_RUN: [&str; 32] = [
     "restart-command",
     "alone-since",
     "own-restarts",
+    "repeated-on-hosts",
     "outages-only",
     "soak-floor",
 ];

@@ -17,6 +17,7 @@ use crate::questions::since::{NODES_CHANGED, other_cluster};
 pub(super) struct Unattended {
     any_order: bool,
     is_strict: bool,
+    is_repeated_on_hosts: bool,
     installed_as: Option<String>,
     /// The snapshot in `--alone-since`.
     previous: Option<Arc<Snapshot>>,
@@ -32,6 +33,7 @@ impl Unattended {
         Ok(Self {
             any_order: flags.any_order,
             is_strict: flags.strict,
+            is_repeated_on_hosts: flags.repeated_on_hosts,
             installed_as: flags.installed_as.as_deref().map(without_links),
             previous,
             own_restarts: flags.own_restarts.clone().unwrap_or_default(),
@@ -45,6 +47,7 @@ impl Unattended {
             expected.at_once = None;
         }
         expected.is_strict = self.is_strict;
+        expected.is_repeated_on_hosts = self.is_repeated_on_hosts;
         expected.installed_as.clone_from(&self.installed_as);
         expected.own_restarts.clone_from(&self.own_restarts);
     }

@@ -317,6 +317,9 @@ const ACCESS_READ: Signal<bool> = signal("users and ACLs on both sides", |view, 
         Err(failure) if needs_acls || needs_users => return unavailable(failure.error, None),
         Err(_) => return measured(true, None),
     };
+    if view.declared.is_repeated_on_hosts && view.proposal.file_of.is_none() {
+        return measured(true, None);
+    }
     let mut kinds = [(Kind::ScramUsers, needs_users), (Kind::Acls, needs_acls)].into_iter();
     match kinds.find(|(kind, is_needed)| *is_needed && denied.contains(kind)) {
         Some((kind, _)) => {

@@ -78,11 +78,7 @@ impl Secured {
     }
 
     fn follow(&self, name: &str, heading: &str) -> Outcome {
-        let mut script = block(heading, "sh");
-        if self.login != Login::Scram {
-            script = script.replace(" --accept access-compared", "");
-        }
-        self.run(name, &script)
+        self.run(name, &block(heading, "sh"))
     }
 
     fn give_logins(&self) {
@@ -207,10 +203,7 @@ impl Secured {
     fn miss_jaas_section(&self) {
         let hosts = &self.site.hosts;
         hosts.as_root("b1", "sed -i s/^Client/Unused/ /etc/kafka/jaas.conf");
-        let closed = self.try_to_run(
-            OPERATOR,
-            r#"roll.sh rollback "$restart" --accept access-compared --dry-run"#,
-        );
+        let closed = self.try_to_run(OPERATOR, r#"roll.sh rollback "$restart" --dry-run"#);
         closed.ended(2, &[]).printed("needs the section Client");
         closed.concluded("The dry run has failed: broker/1.");
         hosts.as_root("b1", "sed -i s/^Unused/Client/ /etc/kafka/jaas.conf");

@@ -57,7 +57,7 @@ const OF_THIS_HOST: [(&str, &str); 11] = [
 
 /// These flags are about the order, the waiting and the output, which only the loop has. The loop turns its soak
 /// period into a receipt, and a host reads its disk instead of `--since`.
-const OF_THE_LOOP: &str = "skip leaders-back restarted-since alone-since own-restarts since soak soak-proof soak-receipt soak-floor \
+const OF_THE_LOOP: &str = "skip leaders-back restarted-since alone-since own-restarts repeated-on-hosts since soak soak-proof soak-receipt soak-floor \
     health wait no-wait timeout interval stable-for samples blocked-samples no-progress slow-after slow-repeat \
     no-hooks on-slow on-change on-blocked on-complete snapshot output findings quiet verbose color help";
 

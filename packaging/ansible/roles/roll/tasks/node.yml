@@ -12,7 +12,7 @@
   ansible.builtin.include_role:
     name: kraft_check.migration.gate
   vars:
-    kraft_gate_args: "{{ kraft_decisions + kraft_soak_args + kraft_resume_args }}"
+    kraft_gate_args: "{{ kraft_decisions + kraft_soak_args + kraft_resume_args + ['--repeated-on-hosts'] }}"
     # Somebody else can have stopped the node on purpose.
     kraft_starts_stopped: "{{ kraft_unfinished.stat.exists }}"
     kraft_snapshot: "{{ kraft_before.path | default(none) }}"

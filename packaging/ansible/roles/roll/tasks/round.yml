@@ -13,7 +13,7 @@
         command: gate {{ kraft_stage }}
         at_once: "{{ kraft_at_once }}"
         # With -o next, the gate stays closed until it can name a node.
-        args: "{{ kraft_args + kraft_decisions + kraft_soak_args + kraft_order_args + kraft_wait_args + ['-o', 'next=/dev/null'] }}"
+        args: "{{ kraft_args + kraft_decisions + kraft_soak_args + kraft_order_args + kraft_wait_args + ['--repeated-on-hosts', '-o', 'next=/dev/null'] }}"
         executable: "{{ kraft_check_executable }}"
       delegate_to: "{{ kraft_check_host }}"
       become: false
