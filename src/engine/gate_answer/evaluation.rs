@@ -77,6 +77,9 @@ impl GateEvaluation {
         if evaluation.done.is_none() && query.gate.takes_file() {
             evaluation.add_start_failures(query);
         }
+        if let Some(node) = view.proposal.file_of.filter(|_| query.gate.starts_controllers) {
+            evaluation.await_process(node, view);
+        }
         // An earlier step can end the harm, so a wait for that step must continue.
         let awaits_step = evaluation.results.iter().any(CheckResult::is_step_due);
         let changes = if is_due && !awaits_step {
@@ -125,6 +128,12 @@ impl GateEvaluation {
                 .map(|node| evaluate_subject(check, query.view(), *node));
             self.results.splice(0..0, results.filter(CheckResult::closes_gate));
         }
+    }
+
+    /// A controller that doesn't listen yet must not be started again.
+    fn await_process(&mut self, node: Subject, view: &ClusterView<'_>) {
+        let result = evaluate_subject(purposes::of_transition(), view, node);
+        self.results.splice(0..0, Some(result).filter(CheckResult::closes_gate));
     }
 
     fn add_harms(&mut self, changes: &[(Change, Subject)], query: &GateQuery<'_>) {
