@@ -31,7 +31,8 @@ services:
 /// Compose needs neither Docker's command line nor its engine. A shell function stands in for `kubectl exec POD --`.
 fn shell(folder: &Recorded, script: &str) -> String {
     let programs = r#"docker() { shift; "$COMPOSE" "$@"; }
-        kubectl() { shift 3; env -i HOME=/ CLUSTER_ID=id 'KAFKA_BROKER_RACK="$a" # b' "$@"; }"#;
+        kubectl() { [ "$1" = exec ] || { printf %s "${5#*=}" | sed 's,{.spec.containers.0..image},confluentinc/cp-kafka:7.7.2,'; return; }
+            shift 3; env -i HOME=/ CLUSTER_ID=id 'KAFKA_BROKER_RACK="$a" # b' "$@"; }"#;
     let mut shell = Command::new("sh");
     shell
         .args(["-ec", &format!("{programs}\n{script}")])
@@ -97,6 +98,7 @@ fn pod_becomes_a_file_with_literal_values() {
         shell(&folder, &command);
         let file = ServerProperties::read(&folder.file("POD.env")).expect("a file");
         assert_eq!(Ok(file.properties()), parse("cluster.id=id\nbroker.rack=\"$a\" # b"));
+        assert_eq!(file.container().and_then(|it| it.release), Some((3, 7)));
     }
 }
 

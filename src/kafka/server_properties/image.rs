@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::settings::{CLUSTER_ID, LOG_DIRS};
+use crate::kafka::releases::{self, Minor};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "snake_case")]
@@ -93,6 +94,18 @@ impl Image {
         vendors
             .into_iter()
             .find_map(|(vendor, image)| reference.contains(vendor).then_some(image))
+    }
+
+    /// The release of Kafka in a reference such as `confluentinc/cp-kafka:7.7.2`. Confluent's 7.7 has Kafka 3.7.
+    pub(super) fn release_in(reference: &str) -> Option<Minor> {
+        let (_, tag) = reference.split('@').next()?.rsplit_once(':')?;
+        let (major, minor) = releases::minor(tag.split('-').next()?)?;
+        let offset = if Self::named(reference)? == Self::Confluent {
+            4
+        } else {
+            0
+        };
+        Some((major.checked_sub(offset)?, minor))
     }
 
     /// Apache's image doesn't set `log.dirs`, so this returns the volume that the image declares.

@@ -11,6 +11,7 @@ use super::settings::{BROKER_ID, NODE_ID, VOTERS, is_needed};
 use super::{Entry, ServerProperties};
 use crate::kafka::client_properties::java_properties::{latin1, parse};
 use crate::kafka::model::ReportedSetting;
+use crate::kafka::releases::Minor;
 
 const IMAGE_COMMENT: &str = "# kraft-check image:";
 const READER_COMMENT: &str = "# kraft-check reader:";
@@ -37,6 +38,9 @@ pub struct Container {
     pub other_variables: BTreeSet<String>,
     /// Whether `KAFKA_OPTS` names a JAAS file.
     pub has_jaas_file: bool,
+    /// The release in the tag of the image. Since format 15.
+    #[serde(default)]
+    pub release: Option<Minor>,
 }
 
 impl Container {
@@ -57,6 +61,7 @@ pub(super) struct VariableFile {
     basis: Basis,
     image_in_comment: Option<Image>,
     names_unknown_image: bool,
+    release: Option<Minor>,
     pub(super) reader: Option<Reader>,
     statements: Vec<Statement>,
 }
@@ -75,6 +80,7 @@ impl VariableFile {
         let file = Self {
             image_in_comment: image.and_then(Image::named),
             names_unknown_image: image.is_some_and(|name| Image::named(name).is_none()),
+            release: image.and_then(Image::release_in),
             reader,
             ..Self::empty()
         };
@@ -87,6 +93,7 @@ impl VariableFile {
             basis: Basis::Names,
             image_in_comment: None,
             names_unknown_image: false,
+            release: None,
             reader: None,
             statements: Vec::new(),
         }
@@ -257,6 +264,7 @@ impl ServerProperties {
             aliases: aliases.collect(),
             other_variables: others.map(|it| it.name.clone()).collect(),
             has_jaas_file: file.variables().any(names_jaas_file),
+            release: file.release,
         })
     }
 }

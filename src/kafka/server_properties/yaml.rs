@@ -14,8 +14,8 @@ const FROM_COMPOSE: &str = concat!(
     r##"(.environment | to_entries[] | select(.value) | "\(.key)=\(.value | @json)")'"##,
 );
 
-const FROM_POD: &str =
-    "echo '# kraft-check reader: docker'; kubectl exec POD -- printenv | grep -E '^(KAFKA_|CLUSTER_ID=)'";
+const FROM_POD: &str = "kubectl get pod POD -o jsonpath='# kraft-check image: {.spec.containers[0].image}'; echo; \
+    echo '# kraft-check reader: docker'; kubectl exec POD -- printenv | grep -E '^(KAFKA_|CLUSTER_ID=)'";
 
 /// The error ends with the command that converts the file.
 pub(super) fn refuse(path: &Path, bytes: &[u8]) -> Result<(), String> {

@@ -413,6 +413,9 @@ pub struct DiskUsage {
     /// Whether the checkpoints are missing that a broker creates at each start. Since format 14.
     #[serde(default)]
     pub lacks_checkpoint: bool,
+    /// The level of `metadata.version` with which the directory was formatted. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub formatted_for: Option<i16>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

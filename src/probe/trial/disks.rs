@@ -85,6 +85,7 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
         lacks_checkpoint: ![HIGH_WATERMARKS, RECOVERY_POINTS]
             .iter()
             .any(|it| directory.join(it).exists()),
+        formatted_for: None,
     }
 }
 

@@ -75,6 +75,7 @@ impl Present {
         };
         for directory in &mut directories {
             directory.usage = disks::usage(Path::new(&directory.path), former_user.as_ref().or(user.as_ref()));
+            directory.usage.formatted_for = migration_state::formatted_for(Path::new(&directory.path));
         }
         let is_stopped = around.is_absent && directories.iter().all(|it| disks::is_locked(it) == Some(false));
         let files = self.needed_files(file, trial);

@@ -42,6 +42,14 @@ pub(super) fn read(directory: &Path) -> Option<i8> {
     state
 }
 
+/// The level of `metadata.version` that `kafka-storage.sh format` has written.
+pub(super) fn formatted_for(directory: &Path) -> Option<i16> {
+    records(&directory.join("bootstrap.checkpoint")).find_map(|record| match record {
+        Record::FeatureLevel { name, level } if name == "metadata.version" => Some(level),
+        _ => None,
+    })
+}
+
 fn is_unfinished(state: i8) -> bool {
     [PRE_MIGRATION, MIGRATION].contains(&state)
 }

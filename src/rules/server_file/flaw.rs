@@ -72,6 +72,7 @@ pub(crate) enum Cure {
     StartOthersFirst,
     RemoveDirectoryId,
     FormatAgain,
+    FormatForBrokers,
     ChangeOverride,
     PassOverrides,
     AskOnHost,

@@ -3,12 +3,11 @@
 
 use crate::facts::cluster::{required_cluster_id, trusted_cluster_ids};
 use crate::facts::mode::running_mode;
-use crate::kafka::model::DEFAULT_CONFIG;
 use crate::kafka::releases::metadata_version::level;
 use crate::kafka::server_properties::image::Image;
 use crate::kafka::server_properties::settings::{CLUSTER_ID, Mode, PROTOCOL_VERSION};
 use crate::rules::server_file::NextFile;
-use crate::rules::server_file::flaw::Flaw;
+use crate::rules::server_file::flaw::{Cure, Flaw};
 use crate::rules::settings::reported::broker_configs;
 
 /// The id that Apache's image uses without `CLUSTER_ID`.
@@ -78,24 +77,28 @@ fn needed_version<'a>(file: NextFile<'_, 'a>) -> Option<&'a str> {
     broker_configs(file.view).ok()?.value(PROTOCOL_VERSION)
 }
 
-/// Without `--release-version`, the format command takes `inter.broker.protocol.version`, or else its own release.
+/// Without `--release-version`, the format command takes `inter.broker.protocol.version`, or else its own release. It
+/// leaves a formatted disk alone.
 pub(crate) fn version(file: NextFile<'_, '_>) -> Vec<Flaw> {
-    // No later release can migrate.
-    const NEWEST: &str = "3.9";
-    let own = file.settings.value(PROTOCOL_VERSION);
-    let Some(needed) = needed_version(file).filter(|needed| level(needed) != level(own.unwrap_or(NEWEST))) else {
+    let Some(needed) = needed_version(file) else {
         return Vec::new();
     };
-    let flaw = file.must_be(
-        PROTOCOL_VERSION,
-        needed,
-        ", so that the image formats the disk for the brokers' version",
-    );
-    // If the brokers use the default of their release, the same image has that default, too.
-    let is_default = broker_configs(file.view).is_ok_and(|it| it.source(PROTOCOL_VERSION) == Some(DEFAULT_CONFIG));
-    vec![if own.is_none() && is_default {
-        flaw.doubt_on_any_host()
-    } else {
-        flaw
-    }]
+    let mut directories = file.trial.host.iter().flat_map(|host| &host.directories);
+    let on_disk = directories.find_map(|it| it.usage.formatted_for);
+    let of_image = file.container().and_then(|it| it.release);
+    let predicted = match file.settings.value(PROTOCOL_VERSION) {
+        Some(own) => level(own),
+        None => of_image.and_then(|(major, minor)| level(&format!("{major}.{minor}"))),
+    };
+    let reason = ", so that the image formats the disk for the brokers' version";
+    let flaw = file.must_be(PROTOCOL_VERSION, needed, reason);
+    match on_disk.or(predicted) {
+        Some(own) if Some(own) == level(needed) => Vec::new(),
+        Some(_) if on_disk.is_some() => vec![flaw.cure(Cure::FormatForBrokers)],
+        Some(_) => vec![flaw],
+        None if file.settings.has(PROTOCOL_VERSION) => vec![flaw],
+        // No later release can migrate, and an earlier one couldn't talk to these brokers.
+        None if level(needed) == level("3.9") => Vec::new(),
+        None => vec![flaw.doubt_on_any_host().cure(Cure::NameImage)],
+    }
 }

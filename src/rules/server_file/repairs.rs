@@ -112,6 +112,10 @@ const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
             "format-again",
             "Move that directory away, and format an empty one. Its old metadata would replace that in ZooKeeper.",
         ),
+        Cure::FormatForBrokers => (
+            "format-again",
+            "The disk is already formatted for another version, so also move its directory away.",
+        ),
         Cure::ChangeOverride => (
             "change-override",
             "The value comes from --override, so change the start command of the node. Then pass \
@@ -165,8 +169,8 @@ const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
         ),
         Cure::NameImage => (
             "name-image",
-            "Name the image of the next start in a line such as \"# kraft-check image: bitnami\", or confluent, or \
-             apache. If the container has a mounted server.properties, pass that file instead.",
+            "Name the image of the next start in a line such as \"# kraft-check image: bitnami/kafka:3.9\". \
+             If the container has a mounted server.properties, pass that file instead.",
         ),
         Cure::NameReader => (
             "name-reader",
