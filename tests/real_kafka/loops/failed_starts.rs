@@ -3,12 +3,11 @@
 use std::fs;
 
 use serde_json::json;
-use support::programs::example;
 use support::project;
 
 use crate::harness::site::{BROKERS, CONTROLLERS, ONE_CONTROLLER, OPERATOR, Site, USUAL, file, host, name};
 use crate::loops::role::{allow_every_command, of_playbook, set_up_ansible, set_up_role};
-use crate::loops::serial::{WITH_ROLE, edit, waive_soak_period};
+use crate::loops::serial::{WITH_ROLE, waive_soak_period, with_draft, write_template};
 use crate::loops::templates::{other_lines, prepare_play};
 use crate::loops::{LEADER_LAST, migrate};
 
@@ -52,17 +51,14 @@ fn play(step: &str) -> String {
 fn playbook_of_the_manual_continues_in_each_step() {
     Site::with_producer(USUAL, |site| {
         set_up_plays(site);
-        let playbook = example("docs/automation.md", "## Ansible", "yaml");
-        site.hosts.write(OPERATOR, "/srv/sre/serial.yml", &playbook);
+        site.hosts.write(OPERATOR, "/srv/sre/serial.yml", &with_draft());
         waive_soak_period(site);
         for (step, order, position) in [
             ("brokers-in-migration", BROKERS, 2),
             ("brokers-migrated", BROKERS, 1),
             ("finalized", CONTROLLERS, 0),
         ] {
-            for id in order {
-                edit(site, step, id);
-            }
+            write_template(site, step, order);
             fail_and_repeat(site, &play(step), &order, position);
         }
     });

@@ -15,9 +15,30 @@ pub(super) const WITH_ROLE: &str = "
   roles: [kraft_check.migration.roll]
 ";
 
-/// The edits of a playbook that knows nothing of kraft-check.
-pub(super) fn edit(site: &Site, step: &str, id: i32) {
-    let script = match step {
+/// The play of the manual, which renders a draft.
+pub(super) fn with_draft() -> String {
+    example("docs/automation.md", "## Ansible", "yaml")
+}
+
+/// The same play, changed as the manual says for an edit in place.
+fn in_place() -> String {
+    let mut play = with_draft();
+    let from_to = |play: &str, first: &str, next: &str| play.find(first).expect(first)..play.find(next).expect(next);
+    let first_tasks = example("docs/automation.md", "### Plays that edit in place", "yaml");
+    play.replace_range(
+        from_to(&play, "    - name: Render", "    - name: Take the step"),
+        &first_tasks,
+    );
+    play.replace_range(
+        from_to(&play, "        - name: Install the file", "        - name: Restart"),
+        "",
+    );
+    play
+}
+
+/// The edits of a playbook that knows nothing of kraft-check, as a script for sed.
+fn changes(site: &Site, step: &str) -> String {
+    match step {
         "brokers-in-migration" => format!(
             "$a zookeeper.metadata.migration.enable=true\\ncontroller.listener.names=CONTROLLER\\n\
              controller.quorum.voters={}\\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -25,21 +46,28 @@ pub(super) fn edit(site: &Site, step: &str, id: i32) {
         ),
         "brokers-migrated" => "/^zookeeper/d; s/^broker.id=/process.roles=broker\\nnode.id=/".to_owned(),
         _ => "/^zookeeper/d".to_owned(),
-    };
-    let command = format!("sed -i --follow-symlinks '{script}' {}", file(id));
+    }
+}
+
+pub(super) fn edit(site: &Site, step: &str, id: i32) {
+    let command = format!("sed -i --follow-symlinks '{}' {}", changes(site, step), file(id));
     site.hosts.as_root(&host(id), &command);
 }
 
-/// `None` stands for the playbook of the manual.
-fn take_step(site: &Site, playbook: Option<&str>, step: &str, order: [i32; 3]) {
-    let of_manual = example("docs/automation.md", "## Ansible", "yaml");
+/// The template has the next file of each node.
+pub(super) fn write_template(site: &Site, step: &str, nodes: [i32; 3]) {
+    let branches = nodes.map(|id| {
+        let command = format!("sed '{}' {}", changes(site, step), file(id));
+        let text = site.hosts.as_root(&host(id), &command);
+        format!("{{% if node == '{}' %}}\n{text}\n{{% endif %}}\n", name(id))
+    });
     site.hosts
-        .write(OPERATOR, "/srv/sre/serial.yml", playbook.unwrap_or(&of_manual));
-    if playbook.is_none() {
-        for id in order {
-            edit(site, step, id);
-        }
-    }
+        .write(OPERATOR, "/srv/sre/server.properties.j2", &branches.concat());
+}
+
+fn take_step(site: &Site, playbook: &str, step: &str, order: [i32; 3]) {
+    site.hosts.write(OPERATOR, "/srv/sre/serial.yml", playbook);
+    write_template(site, step, order);
     if step == "finalized" {
         waive_soak_period(site);
     }
@@ -61,7 +89,7 @@ fn take_step(site: &Site, playbook: Option<&str>, step: &str, order: [i32; 3]) {
     site.until(&format!("stage {step} --health"), 0);
 }
 
-fn migrate_with_leader_at(position: usize, playbook: Option<&str>) {
+fn migrate_with_leader_at(position: usize, playbook: &str) {
     Site::with_producer(USUAL, |site| {
         set_up_ansible(
             site,
@@ -81,19 +109,19 @@ fn migrate_with_leader_at(position: usize, playbook: Option<&str>) {
 #[test]
 #[ignore = "a further migration, so only the release tier runs it"]
 fn playbook_of_the_manual_finalizes_with_the_active_controller_first() {
-    migrate_with_leader_at(0, None);
+    migrate_with_leader_at(0, &with_draft());
 }
 
 #[test]
 #[ignore = "a further migration, so only the release tier runs it"]
 fn role_finalizes_with_the_active_controller_in_the_middle() {
-    migrate_with_leader_at(1, Some(WITH_ROLE));
+    migrate_with_leader_at(1, WITH_ROLE);
 }
 
 #[test]
 #[ignore = "a further migration, so only the release tier runs it"]
-fn playbook_of_the_manual_finalizes_with_the_active_controller_last() {
-    migrate_with_leader_at(2, None);
+fn playbook_that_edits_in_place_finalizes_with_the_active_controller_last() {
+    migrate_with_leader_at(2, &in_place());
 }
 
 #[test]
@@ -107,9 +135,9 @@ fn playbook_and_role_work_on_hosts_with_python_2_7_and_3_6() {
             let interpreter = old_python(if id % 2 == 0 { "2.7" } else { "3.6" });
             json!({"ansible_python_interpreter": interpreter, "ansible_pipelining": true, "node": name(id), "file": file(id)})
         });
-        take_step(site, None, "brokers-in-migration", BROKERS);
-        take_step(site, Some(WITH_ROLE), "brokers-migrated", BROKERS);
-        take_step(site, Some(WITH_ROLE), "finalized", CONTROLLERS);
+        take_step(site, &with_draft(), "brokers-in-migration", BROKERS);
+        take_step(site, WITH_ROLE, "brokers-migrated", BROKERS);
+        take_step(site, WITH_ROLE, "finalized", CONTROLLERS);
     });
 }
 
