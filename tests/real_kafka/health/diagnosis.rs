@@ -447,7 +447,7 @@ fn file_that_was_edited_in_place_keeps_the_super_user_of_the_nodes() {
 
     fs::write(&file, &good).expect("a written file");
     // Kafka hides the former value, so any of these users could be new.
-    let doubt = printed_acceptance(&rescuer.bench.until(&gate, 3)).expect("an acceptance");
+    let doubt = printed_acceptance(&rescuer.bench.until(&gate, 2)).expect("an acceptance");
     assert!(doubt.starts_with("file-adds-no-access:"), "{doubt}");
     rescuer.bench.until(&format!("{gate} --accept {doubt}"), 0);
     rescuer.bench.restart_with(CONTROLLER, &good);

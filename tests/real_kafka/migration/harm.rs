@@ -157,7 +157,7 @@ fn file_that_widens_access_needs_an_acceptance() {
 #[test]
 #[ignore = "needs a cluster, so only the release tier runs it"]
 fn backup_shows_the_super_users_of_a_file_that_was_edited_in_place() {
-    let bench = Bench::on_zookeeper(Login::Tls);
+    let mut bench = Bench::on_zookeeper(Login::Tls);
     let (file, before) = (bench.lab.file(1).display().to_string(), bench.file(1));
     bench
         .lab
@@ -167,12 +167,25 @@ fn backup_shows_the_super_users_of_a_file_that_was_edited_in_place() {
 
     fs::write(&file, format!("{before}\nnum.io.threads=9\n")).expect("a file");
     bench.until(&with_backup("kept"), 0);
-    assert_eq!(bench.ask(&gate)["exit_code"], 3);
+    // The gate has the logins of the other two super users.
+    let doubt = bench.ask(&format!("{gate} --wait"));
+    assert_eq!(
+        (&doubt["exit_code"], &doubt["wait"]["probes"]),
+        (&2.into(), &1.into()),
+        "{doubt:#}"
+    );
+    assert!(
+        doubt["summary"].to_string().contains("rights to User:node, and"),
+        "{doubt:#}"
+    );
     let late = bench.ask(&with_backup("late"));
     assert!(
         late["summary"].to_string().contains("written after the start"),
         "{late:#}"
     );
+
+    fs::write(&file, before.replace(";User:node", "")).expect("a file");
+    bench.until(&gate, 0);
 
     fs::write(&file, before.replace("User:node", "User:node;User:stranger")).expect("a file");
     let closed = bench.until_blocked_by(&with_backup("kept"), "file-adds-no-access");
@@ -180,6 +193,20 @@ fn backup_shows_the_super_users_of_a_file_that_was_edited_in_place() {
         closed["summary"].to_string().contains("rights to User:stranger"),
         "{closed:#}"
     );
+
+    bench.lab.kill(1);
+    bench.lab.await_end_of_session(1);
+    let closed = bench.until_blocked_by(&with_backup("kept"), "file-adds-no-access");
+    assert!(closed["summary"].to_string().contains("newly gives"), "{closed:#}");
+    assert_eq!(bench.ask(&gate)["exit_code"], 2);
+    fs::write(&file, &before).expect("a file");
+    bench.until(&with_backup("kept"), 0);
+
+    // A crash leaves a lock file. Only a start after a clean stop creates one that is newer than the unchanged file.
+    bench.restart_with(1, &before);
+    bench.restart_with(1, &before);
+    bench.lab.kill(1);
+    bench.until(&gate, 0);
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Searches for false refusals. A seed draws a setup that works, and real Kafka takes it through the migration.
 //!
 //! Every answer to the three lines must be yes. Only a setup that needs Java for its TLS may get "unknown", and then
-//! the printed acceptance must open the gate. A warning must be about a feature that the setup has.
+//! the printed acceptance must open the gate. Without the former file, one acceptance may cover the hidden users. A warning must be about a feature that the setup has.
 
 mod files;
 mod setup;
@@ -12,7 +12,11 @@ use std::panic::catch_unwind;
 use std::sync::Mutex;
 use std::thread;
 
-use self::setup::{Certificate, Delivery, Directories, LoginPlace, Mechanism, Protocol, Setup, Store, Zookeeper};
+use strum::VariantArray;
+
+use self::setup::{
+    Authorizer, Certificate, Delivery, Directories, LoginPlace, Mechanism, Protocol, Setup, Store, Zookeeper,
+};
 use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::network;
 use crate::procedures::replay::{Replay, Step, Tally};
@@ -55,6 +59,27 @@ fn empty_password_default_listener_and_jaas_variable_work() {
     assert_eq!(faults(&setup, &migrate(&setup)), [""; 0]);
 }
 
+#[test]
+#[ignore = "migrates four clusters, so only the release tier runs it"]
+fn first_secured_setup_works_in_all_four_ways() {
+    for delivery in Delivery::VARIANTS.iter().copied() {
+        let setup = Setup {
+            between_brokers: Protocol::SaslPlaintext,
+            at_controllers: Protocol::SaslPlaintext,
+            mechanism: Mechanism::Scram,
+            zookeeper: Zookeeper::Login,
+            authorizer: Authorizer::WithSuperUsers,
+            has_further_users: true,
+            rolls_back: delivery != Delivery::Draft,
+            delivery,
+            ..Setup::simplest()
+        };
+        let tally = migrate(&setup);
+        println!("{delivery:?}: {tally:?}");
+        assert_eq!(faults(&setup, &tally), [""; 0], "{delivery:?}");
+    }
+}
+
 fn migrate_all(part: u64) {
     let first = (support::random::seed() * 3 + part) * SETUPS_PER_TEST;
     try_all(first..first + SETUPS_PER_TEST, try_seed);
@@ -95,12 +120,20 @@ fn faults(setup: &Setup, tally: &Tally) -> Vec<String> {
     let needless = tally.warnings.iter().filter(|id| !setup.justifies(id));
     let warnings = needless.map(|id| format!("needless warning {id}"));
     let doubts = tally.doubts.iter().filter(|_| !setup.needs_java());
-    tally.refusals.iter().chain(doubts).cloned().chain(warnings).collect()
+    let of_users = tally
+        .acceptances
+        .iter()
+        .filter(|it| it.starts_with("file-adds-no-access"));
+    let refusals = tally.refusals.iter().chain(doubts).chain(of_users.skip(1));
+    refusals.cloned().chain(warnings).collect()
 }
 
 fn migrate(setup: &Setup) -> Tally {
     let mut replay = start(setup);
     replay.justified_doubts = setup.justified_doubts();
+    replay.image = setup
+        .has_variables
+        .then(|| format!("confluentinc/cp-kafka:7{}", &setup.kafka[1..]));
     // Only a process shows its JAAS file and its variables, so the operator names those of a node that isn't running.
     replay.variables = files::variables_of_operator(setup, replay.lab.folder());
     let options: &[&str] = if setup.has_dynamic_quorum {
@@ -119,6 +152,9 @@ fn migrate(setup: &Setup) -> Tally {
     replay.confirm(Step::QuorumProvisioned);
     roll(&mut replay, setup.delivery, Step::BrokersInMigration, &setup.brokers());
     roll(&mut replay, setup.delivery, Step::BrokersMigrated, &setup.brokers());
+    if setup.rolls_back {
+        return roll_back(replay, setup);
+    }
     // No gate can check the only controller while it is down.
     let delivery = match setup.delivery {
         Delivery::WhileStopped if setup.controllers().len() == 1 => Delivery::InPlace,
@@ -128,18 +164,32 @@ fn migrate(setup: &Setup) -> Tally {
     replay.into_tally()
 }
 
+fn roll_back(mut replay: Replay, setup: &Setup) -> Tally {
+    replay.is_rolling_back = true;
+    replay.lab.zookeeper_login = files::jaas_option(setup, replay.lab.folder());
+    restart_all(&mut replay, setup.delivery, Step::BrokersInMigration, &setup.brokers());
+    replay.hand_back_to_zookeeper();
+    restart_all(&mut replay, setup.delivery, Step::Zookeeper, &setup.brokers());
+    replay.into_tally()
+}
+
 fn roll(replay: &mut Replay, delivery: Delivery, step: Step, order: &[i32]) {
+    restart_all(replay, delivery, step, order);
+    replay.confirm(step);
+}
+
+fn restart_all(replay: &mut Replay, delivery: Delivery, step: Step, order: &[i32]) {
     for id in order.iter().copied() {
         match delivery {
             Delivery::InPlace => {
                 replay.write(step, id);
                 replay.restart(step, id);
             }
+            Delivery::InPlaceWithBackup => replay.restart_with_backup(step, id),
             Delivery::Draft => replay.restart_with_draft(step, id),
             Delivery::WhileStopped => replay.stop_edit_and_start(step, id),
         }
     }
-    replay.confirm(step);
 }
 
 fn start(setup: &Setup) -> Replay {
@@ -191,8 +241,9 @@ fn start_zookeeper(setup: &Setup, replay: &mut Replay) {
     replay.lab.start(server);
     if setup.mechanism == Mechanism::Scram {
         let command = format!(
-            "kafka-configs.sh --zookeeper {} --alter --entity-type users --entity-name node \
+            "JAVA_TOOL_OPTIONS={} kafka-configs.sh --zookeeper {} --alter --entity-type users --entity-name node \
              --add-config 'SCRAM-SHA-512=[password={}]' >/dev/null",
+            files::jaas_option(setup, replay.lab.folder()).unwrap_or_default(),
             replay.zookeeper,
             files::PASSWORD
         );

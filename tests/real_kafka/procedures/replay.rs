@@ -13,7 +13,7 @@ use crate::harness::answers::{ids, printed_acceptance};
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
-use crate::harness::operator::free_stuck_leader;
+use crate::harness::operator::{Action, free_stuck_leader, perform};
 use crate::harness::polling::require;
 use crate::harness::security::certificates::{Certificates, Form, STORE};
 use crate::harness::security::{clients, zookeeper};
@@ -137,6 +137,10 @@ pub(super) struct Replay {
     pub(super) variables: Vec<(&'static str, String)>,
     /// The checks about harm that can't be undone whose doubt is justified. The operator accepts each, as printed.
     pub(super) justified_doubts: Vec<&'static str>,
+    /// If set, the gates get the variables from which this image would make the file.
+    pub(super) image: Option<String>,
+    /// Whether the files of earlier steps are asked with `gate rollback`.
+    pub(super) is_rolling_back: bool,
     pub(super) tally: Tally,
 }
 
@@ -148,6 +152,8 @@ pub(super) struct Tally {
     pub(super) refusals: Vec<String>,
     /// The summaries of the answers after which the operator has accepted a doubt.
     pub(super) doubts: Vec<String>,
+    /// Each value that the operator has passed to `--accept`.
+    pub(super) acceptances: BTreeSet<String>,
     /// The ids of the warnings in all answers that were yes.
     pub(super) warnings: BTreeSet<String>,
 }
@@ -210,6 +216,8 @@ impl Replay {
             client: None,
             variables: Vec::new(),
             justified_doubts: Vec::new(),
+            image: None,
+            is_rolling_back: false,
             tally: Tally::default(),
         }
     }
@@ -321,14 +329,37 @@ impl Replay {
         self.lab.file(id).with_extension("properties.new")
     }
 
+    fn backup(&self, id: i32) -> PathBuf {
+        self.lab.file(id).with_extension("properties~")
+    }
+
+    /// The next file, or the variables that stand for it.
+    fn file_for_gate(&self, id: i32) -> PathBuf {
+        let file = Some(self.draft(id)).filter(|draft| draft.exists());
+        let file = file.unwrap_or_else(|| self.lab.file(id));
+        let Some(image) = &self.image else { return file };
+        let text = fs::read_to_string(&file).expect("a file");
+        let lines = text.lines().filter_map(|line| line.split_once('='));
+        let variables = lines.map(|(name, value)| format!("KAFKA_{}={value}\n", name.to_uppercase().replace('.', "_")));
+        let cluster = self.lab.zookeeper().get("/cluster/id").ok().flatten().expect("an id");
+        let cluster: Value = serde_json::from_slice(cluster.as_ref()).expect("JSON");
+        let head = format!(
+            "# kraft-check image: {image}\nCLUSTER_ID={}\n",
+            cluster["id"].as_str().expect("an id")
+        );
+        let path = file.with_file_name("next.env");
+        fs::write(&path, [head].into_iter().chain(variables).collect::<String>()).expect("a written file");
+        path
+    }
+
     /// Runs a command in a shell with the variables of the manual.
     pub(super) fn ask(&self, command: &str, step: Step, id: i32) -> Value {
         let mut shell = jvm::mortal("/bin/sh");
         let path = format!("{}:/usr/bin:/bin", binary::folder().display());
         shell.args(["-c", command]).env_clear().env("PATH", path);
-        shell.env("step", step.name()).env("node", id.to_string());
-        let file = Some(self.draft(id)).filter(|draft| draft.exists());
-        shell.env("file", file.unwrap_or_else(|| self.lab.file(id)));
+        let name = if self.is_rolling_back { "rollback" } else { step.name() };
+        shell.env("step", name).env("node", id.to_string());
+        shell.env("file", self.file_for_gate(id));
         shell.envs(self.variables.iter().cloned());
         shell.env("KRAFT_CHECK_CONFIG", self.config());
         shell.env("KRAFT_CHECK_OUTPUT", "json").env(binary::SOAK, "0");
@@ -388,8 +419,11 @@ impl Replay {
     }
 
     pub(super) fn require_open(&mut self, step: Step, id: i32) {
-        let gate = line("before each restart");
-        let options = self.acceptances_of_doubts(&gate.replace(" --wait", ""), step, id);
+        let mut gate = line("before each restart");
+        if self.backup(id).exists() {
+            gate = format!("{gate} --former-properties {}", self.backup(id).display());
+        }
+        let options = self.acceptances_of_doubts(&gate, step, id);
         self.require_yes(&format!("{gate}{options}"), step, id);
     }
 
@@ -400,13 +434,15 @@ impl Replay {
         let is_lasting = |ids: &str| ids.contains(':') || ids.contains("release-keeps-metadata") || is_justified(ids);
         let mut options = String::new();
         loop {
-            let answer = self.ask(&format!("{gate}{options}"), step, id);
+            // A wait ends at once for such a doubt, unless a node is silent.
+            let answer = self.ask(&format!("{gate}{options} --timeout 30s"), step, id);
             let Some(ids) = printed_acceptance(&answer).filter(|ids| answer["verdict"] == "unknown" && is_lasting(ids))
             else {
                 return options;
             };
             assert!(!options.contains(&ids), "{answer:#}");
             options = format!("{options} --accept {ids}");
+            self.tally.acceptances.extend(ids.split(',').map(ToOwned::to_owned));
             if !is_justified(&ids) {
                 self.tally
                     .doubts
@@ -444,7 +480,7 @@ impl Replay {
     /// A play that runs again must get past this node, whichever other nodes have started.
     pub(super) fn require_done(&mut self, step: Step, id: i32) {
         let gate = line("before each restart");
-        let options = self.acceptances_of_doubts(&gate.replace(" --wait", ""), step, id);
+        let options = self.acceptances_of_doubts(&gate, step, id);
         let answer = self.ask(&format!("{gate}{options} --timeout 1m"), step, id);
         if answer["exit_code"] != 4 {
             let refusal = format!("{step:?} {id}, once more: {}", answer["summary"]);
@@ -477,6 +513,31 @@ impl Replay {
         self.confirm_node(step, id);
     }
 
+    /// The file is edited in place, after a copy that keeps its time.
+    pub(super) fn restart_with_backup(&mut self, step: Step, id: i32) {
+        self.lab.paste(id, &format!("cp -p FILE {}", self.backup(id).display()));
+        self.write(step, id);
+        self.restart(step, id);
+    }
+
+    /// Takes steps 2 and 3 of a rollback as the gate prints them.
+    pub(super) fn hand_back_to_zookeeper(&mut self) {
+        let mut gate = "kraft-check gate rollback --wait --timeout 2m".to_owned();
+        for _each_step_and_repair in 0..6 {
+            let answer = self.ask_until_no_leader_is_stuck(&gate, Step::Zookeeper, self.brokers[0]);
+            let action = Action::first(&answer);
+            if answer["exit_code"] == 0 && action.config().is_some() {
+                return;
+            }
+            assert!(answer["exit_code"] == 0 || !action.commands().is_empty(), "{answer:#}");
+            perform(&mut self.lab, &action);
+            if action.id() == "stop-controllers" {
+                gate.push_str(" --controllers-stopped");
+            }
+        }
+        panic!("the rollback doesn't reach its last step");
+    }
+
     /// The node stops before its file changes, so the gate is asked about its start.
     pub(super) fn stop_edit_and_start(&mut self, step: Step, id: i32) {
         self.lab.stop(&[id]);
@@ -487,6 +548,11 @@ impl Replay {
     }
 
     fn confirm_node(&mut self, step: Step, id: i32) {
+        if self.is_rolling_back {
+            self.require_yes("kraft-check health $node --wait", step, id);
+            // Only the gate of the next node waits for the replicas, so it must come before that node stops.
+            return self.lab.await_isr(TOPIC, &self.brokers);
+        }
         let after = if step == Step::Combined {
             "kraft-check health --wait".to_owned()
         } else {

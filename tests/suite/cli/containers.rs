@@ -246,7 +246,11 @@ fn controller_gets_the_version_for_the_format_and_nothing_that_its_image_refuses
         held.ask("gate quorum-provisioned --from s.json")["server_properties"]["image"],
         "apache"
     );
+    let with_tag =
+        |tag| without(&file, "PROTOCOL_VERSION").replace("image: apache", &format!("image: apache/kafka:{tag}"));
+    assert_answer(&held, GATE, &with_tag("3.7.2"), 0, "Open");
     for (file, words) in [
+        (with_tag("3.9.1"), "Blocked"),
         (
             without(&file, "PROTOCOL_VERSION"),
             "KAFKA_INTER_BROKER_PROTOCOL_VERSION must be 3.7",

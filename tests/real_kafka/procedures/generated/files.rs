@@ -259,7 +259,10 @@ impl File<'_> {
         } else {
             self.setup.mechanism
         };
-        let (name, module) = login(mechanism);
+        let (name, mut module) = login(mechanism);
+        if self.setup.has_further_users && mechanism == Mechanism::Plain {
+            module = module.replace(';', &format!(" user_admin=\"{PASSWORD}\" user_shop=\"{PASSWORD}\";"));
+        }
         let role = if is_of_controllers {
             "controller"
         } else {
@@ -289,7 +292,15 @@ impl File<'_> {
             self.set("allow.everyone.if.no.acl.found", true);
         }
         // Until the controllers have loaded their ACLs, they only accept super users.
-        self.set("super.users", "User:ANONYMOUS;User:node;User:CN=localhost");
+        let of_admin = if self.setup.has_further_users {
+            ";User:admin"
+        } else {
+            ""
+        };
+        self.set(
+            "super.users",
+            format!("User:ANONYMOUS;User:node;User:CN=localhost{of_admin}"),
+        );
     }
 
     fn add_zookeeper(&mut self) {

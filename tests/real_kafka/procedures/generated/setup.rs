@@ -36,6 +36,12 @@ pub(super) struct Setup {
     /// A KRaft broker keeps `broker.id` and its ZooKeeper settings.
     pub(super) keeps_old_lines: bool,
     pub(super) delivery: Delivery,
+    /// The lines for PLAIN have users that aren't nodes, and `super.users` has one of them.
+    pub(super) has_further_users: bool,
+    /// The gate gets the variables of Confluent's image that make the file.
+    pub(super) has_variables: bool,
+    /// The brokers return to ZooKeeper instead of the finalization.
+    pub(super) rolls_back: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, VariantArray)]
@@ -155,6 +161,7 @@ pub(super) enum Style {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, VariantArray)]
 pub(super) enum Delivery {
     InPlace,
+    InPlaceWithBackup,
     Draft,
     WhileStopped,
 }
@@ -209,6 +216,9 @@ impl Setup {
             extra_lines: 0,
             keeps_old_lines: false,
             delivery: Delivery::InPlace,
+            has_further_users: false,
+            has_variables: false,
+            rolls_back: false,
         }
     }
 
@@ -245,12 +255,30 @@ impl Setup {
             keeps_old_lines: chance.bool(),
             delivery: any(chance),
             has_principal_rules: chance.u8(..4) == 0,
+            has_further_users: chance.bool(),
+            has_variables: chance.u8(..6) == 0,
+            rolls_back: chance.u8(..4) == 0,
         };
         drawn.without_conflicts()
     }
 
     /// Removes the combinations that Kafka, or the tools of this test, can't run.
     fn without_conflicts(mut self) -> Self {
+        if self.has_variables {
+            // An image has its own ways to name stores and logins, and outside the container, no disk is read.
+            self = Self {
+                kafka: self.kafka,
+                names_listeners: self.names_listeners,
+                authorizer: self.authorizer,
+                binding: Binding::Name,
+                delivery: Delivery::Draft,
+                has_variables: true,
+                rolls_back: self.rolls_back,
+                ..Self::simplest()
+            };
+        }
+        // The rollback would drop a new authorizer, and the shell for ZooKeeper has no stores here.
+        self.rolls_back &= self.authorizer != Authorizer::New && self.zookeeper != Zookeeper::Tls;
         let is_3_9 = self.kafka.starts_with("3.9");
         self.has_dynamic_quorum &= is_3_9 && !self.has_three_controllers;
         // Before Kafka 3.7, a controller that starts after the election never counts as ready (KAFKA-15369).
@@ -261,7 +289,7 @@ impl Setup {
         if !self.between_brokers.has_sasl() && self.mechanism == Mechanism::Scram {
             self.mechanism = Mechanism::Plain;
         }
-        if self.mechanism == Mechanism::Scram {
+        if self.mechanism == Mechanism::Scram && self.zookeeper != Zookeeper::Login {
             self.zookeeper = Zookeeper::Open;
         }
         // The migration only supports several directories from Kafka 3.8 on.
@@ -317,8 +345,7 @@ impl Setup {
         self.has_sasl() && self.login_place != LoginPlace::Line || self.zookeeper == Zookeeper::Login
     }
 
-    /// Whether only Java can open the stores, complete a handshake, or log in at
-    /// ZooKeeper to read the quotas.
+    /// Whether only Java can open the stores or complete a handshake, or no node on this host can read the quotas.
     pub(super) fn needs_java(&self) -> bool {
         let are_quotas_hidden = self.kafka < "3.7" && self.zookeeper == Zookeeper::Login;
         are_quotas_hidden || self.has_tls() && (self.store == Store::Jceks || self.has_unusual_certificate())
@@ -339,8 +366,10 @@ impl Setup {
         if self.kafka < "3.7" {
             checks.extend(["controllers-compared", "metadata-is-durable"]);
         }
-        // Kafka hides `super.users`, and the former file is gone.
-        if self.authorizer != Authorizer::None && self.delivery != Delivery::Draft {
+        // Kafka hides `super.users`, and nothing shows the former file.
+        let lacks_former_file =
+            matches!(self.delivery, Delivery::InPlace | Delivery::WhileStopped) || self.has_variables;
+        if self.authorizer != Authorizer::None && lacks_former_file {
             checks.push("file-adds-no-access");
         }
         // Once the last ZooKeeper broker has stopped, no node before 3.7 reports the address of ZooKeeper.

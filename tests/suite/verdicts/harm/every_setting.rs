@@ -4,10 +4,14 @@ use std::collections::BTreeSet;
 
 use kraft_check::facts::subject::Subject::Broker;
 use kraft_check::kafka::releases::{ADDED, REMOVED, VALUES, limits, newest};
+use kraft_check::kafka::server_properties::ServerProperties;
+use kraft_check::kafka::server_properties::settings::{Line, Settings};
+use kraft_check::probe::snapshot::Snapshot;
+use kraft_check::probe::snapshot::trial::SinceStart;
 use kraft_check::report::FindingStatus;
 
 use crate::harness::gates::restart;
-use crate::harness::next_file::with_file;
+use crate::harness::next_file::{trial, with_file};
 use crate::reviewed::hold;
 use crate::verdicts::migration::gates::snapshot;
 use crate::verdicts::migration::refusals::{FLAG, QUORUM};
@@ -70,16 +74,60 @@ fn values(name: &str) -> &'static [&'static str] {
     }
 }
 
+/// What the gate knows about the former file. A draft shows the same as a backup.
+#[derive(Clone, Copy)]
+enum Way {
+    InPlace,
+    WithFormerFile,
+    Stopped,
+    StoppedWithFormerFile,
+}
+
+impl Way {
+    const OTHERS: [Self; 3] = [Self::WithFormerFile, Self::Stopped, Self::StoppedWithFormerFile];
+
+    /// The check that closes the gate, with its status.
+    fn harm(self, cluster: &Snapshot, former: &str, next: &str) -> Option<String> {
+        let mut snapshot = with_file(cluster, 1, Some(former), next);
+        let trial = trial(&mut snapshot);
+        if matches!(self, Self::Stopped | Self::StoppedWithFormerFile) {
+            let values = trial.reported.result.iter().flatten().map(|it| (&it.name, &it.in_file));
+            let lines = values.map(|(name, value)| Line {
+                number: 1,
+                name: name.clone(),
+                value: value.clone(),
+                is_padded: false,
+            });
+            trial.former = Some(Settings { lines: lines.collect() });
+            trial.is_running = false;
+        }
+        if matches!(self, Self::WithFormerFile | Self::StoppedWithFormerFile) {
+            let [former, next] = [former, next].map(|it| ServerProperties::parse(it.into()).expect("a file"));
+            trial.since_start = Some(SinceStart {
+                changed: former.differences(&next).into_iter().map(|it| it.name).collect(),
+                ..SinceStart::default()
+            });
+        }
+        let report = restart(&[Broker(1)], &snapshot);
+        let mut findings = report.findings.iter();
+        let closing = findings.find(|it| CHECKS.contains(&it.id) && it.status < FindingStatus::Skipped)?;
+        assert!(!report.verdict.is_yes(), "{}", report.summary);
+        Some(format!("{} {:?}", closing.id, closing.status).to_lowercase())
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn every_change_has_a_reviewed_answer() {
     let (on_zookeeper, in_migration) = (snapshot("nothing-begun").await, snapshot("metadata-copied").await);
     let of_migration = format!("{QUORUM}{FLAG}listener.security.protocol.map=IN:SSL,CONTROLLER:PLAINTEXT\n");
     let harm = |cluster, running: &str, next: &str| {
-        let report = restart(&[Broker(1)], &with_file(cluster, 1, Some(running), next));
-        let mut findings = report.findings.iter();
-        let closing = findings.find(|it| CHECKS.contains(&it.id) && it.status < FindingStatus::Skipped)?;
-        assert!(!report.verdict.is_yes(), "{}", report.summary);
-        Some(format!("{} {:?}", closing.id, closing.status).to_lowercase())
+        let in_place = Way::InPlace.harm(cluster, running, next)?;
+        let others = Way::OTHERS.map(|way| way.harm(cluster, running, next));
+        assert!(
+            others.iter().all(Option::is_some),
+            "{running}\n{next}\n{in_place}: {others:?}"
+        );
+        Some(in_place)
     };
     let mut table = String::new();
     for name in every_setting() {

@@ -6,9 +6,10 @@ use kraft_check::facts::subject::Subject::Controller;
 use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::snapshot::trial::Trait;
 use kraft_check::probe::snapshot::{NodeKind, Snapshot, recording};
-use kraft_check::report::{Report, Verdict};
+use kraft_check::report::{Report, Verdict, exit};
 use kraft_check::simulator::Fault;
 use serde_json::{Value, json};
+use support::answers::printed_acceptances;
 
 use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::restart;
@@ -124,6 +125,58 @@ async fn stopped_broker_without_former_values_starts_and_says_so() {
     assert!(is_mentioned(&stopped));
     trial(&mut stopped).former = Some(settings(OF_BROKER));
     assert!(!is_mentioned(&stopped) && !is_mentioned(&changed("", "").await));
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_doubt_names_the_users_whose_rights_no_node_has_shown() {
+    let lines = format!("{AUTHORIZER}super.users=hidden\nallow.everyone.if.no.acl.found=true\n");
+    let mut snapshot = changed(&lines, &lines).await;
+    trial(&mut snapshot).super_users = ["User:admin", "User:b1", "User:b2"].map(str::to_owned).into();
+    trial(&mut snapshot).traits = [Trait::AllowsEveryone].into();
+    let mut shown_to = |users: &[&str], allows_everyone| {
+        let privileges = &mut trial(&mut snapshot).privileges;
+        privileges.super_users = users.iter().copied().map(str::to_owned).collect();
+        privileges.allows_everyone = allows_everyone;
+        ask(&snapshot)
+    };
+    let [first, second] = ["User:b1", "User:b2"].map(|own| shown_to(&["User:admin", own], false));
+    let summary = first.summary.to_string();
+    assert!(
+        summary.contains("rights to User:b2, allow.everyone.if.no.acl.found is true"),
+        "{summary}"
+    );
+    assert_eq!(printed_acceptances(&first).len(), 1);
+    assert_eq!(printed_acceptances(&first), printed_acceptances(&second));
+    let all = ["User:admin", "User:b1", "User:b2"];
+    assert_eq!(
+        [false, true].map(|it| shown_to(&all, it).verdict),
+        [Verdict::Unknown, Verdict::Complete]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn stopped_broker_has_the_same_doubt_unless_its_file_is_older_than_its_start() {
+    let cluster = to_kafka_4::snapshot("nothing-begun", &[(1, Fault::Down)]).await;
+    let file = format!("{OF_BROKER}{AUTHORIZER}super.users=hidden\n");
+    let mut stopped = with_file(&cluster, 1, Some(&file), &file);
+    let own = trial(&mut stopped);
+    (own.is_running, own.former, own.host) = (false, Some(settings(&file)), Some(host(&cluster, 1)));
+    own.super_users = ["User:admin".to_owned()].into();
+    assert_closed_by(ACCESS, Verdict::Unknown, &stopped);
+    assert_eq!(exit::for_report(&ask(&stopped)).code, 2);
+    trial(&mut stopped).traits = [Trait::OlderThanStart].into();
+    assert_eq!(ask(&stopped).verdict, Verdict::Complete);
+}
+
+#[tokio::test(start_paused = true)]
+async fn doubt_returns_2_unless_a_retry_can_settle_it() {
+    let lines = format!("{AUTHORIZER}super.users=hidden\n");
+    let mut snapshot = changed(&lines, &lines).await;
+    trial(&mut snapshot).super_users = ["User:admin".to_owned()].into();
+    let codes = |snapshot: &Snapshot| [exit::for_report, exit::for_plugin].map(|of| of(&ask(snapshot)).code);
+    assert_eq!(codes(&snapshot), [2, 3]);
+    trial(&mut snapshot).privileges.error = Some(Error::new(ErrorKind::TimedOut, "no answer"));
+    assert_eq!(codes(&snapshot), [3, 3]);
 }
 
 /// A controller needs only a few lines of the brokers, and has listeners of its own.

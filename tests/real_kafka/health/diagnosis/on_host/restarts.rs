@@ -27,7 +27,7 @@ fn keys_that_kafka_refuses_close_the_gate() {
         "restart",
         2,
         &with_password.replace("node1.pem", "pbes2.pem"),
-        (3, "PBES2"),
+        (2, "PBES2"),
     );
     for (file, words) in [
         (good.replace("node1.pem", "pkcs1.pem"), "PKCS#8"),
