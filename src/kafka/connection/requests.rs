@@ -30,7 +30,8 @@ use crate::kafka::protocol::{
     self, ApiRequest, FetchBody, FetchSnapshotBody, LastBrokers, LastTopics, Reader, decode, fetch, groups, log_dirs,
     metadata,
 };
-use crate::kafka::response::Response;
+use crate::kafka::releases::metadata_version::level;
+use crate::kafka::response::{Response, Stopwatch};
 use crate::kafka::{Error, ErrorKind, NodeId};
 
 /// `BROKER` of `org.apache.kafka.common.config.ConfigResource.Type`. Also used for controllers.
@@ -135,8 +136,13 @@ impl Connection {
         )
     }
 
-    /// Returns the controllers that a controller knows.
+    /// Returns the controllers that a controller knows. Below 3.7-IV0, it would refuse the request with a stack trace in
+    /// its log (`ControllerApis.handleDescribeCluster`).
     pub async fn cluster(&mut self) -> Response<Cluster> {
+        let finalized = self.versions.features.finalized;
+        if finalized.is_some() && finalized < level("3.7-IV0") {
+            return Stopwatch::start().error(DescribeClusterRequest::error(protocol::UNSUPPORTED_VERSION));
+        }
         let request = DescribeClusterRequest::default().with_endpoint_type(CONTROLLER_ENDPOINTS);
         self.request(&request, decode::cluster).await
     }
