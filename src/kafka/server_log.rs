@@ -126,11 +126,13 @@ fn is_unknown_layout(entries: &[Entry<'_>]) -> bool {
     !Run::all(entries).any(Run::says_something)
 }
 
-/// Removes the entries that are known to be from another node, and returns its id.
+/// Removes the entries that are known to be from another node, and returns its id. An error about a request of kraft-check
+/// is no fault of the node either.
 fn entries_of_node<'a>(
     mut entries: Vec<Entry<'a>>,
     ids: &[NodeId],
 ) -> Result<(Vec<Entry<'a>>, Option<NodeId>), Unusable> {
+    entries.retain(|entry| !entry.is_about_own_request());
     let other_id = |entry: &Entry<'_>| entry.node_id().filter(|id| !ids.contains(id));
     let Some(other) = entries.iter().rev().find_map(other_id) else {
         return Ok((entries, None));

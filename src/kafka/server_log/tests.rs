@@ -262,3 +262,17 @@ proptest! {
         prop_assert_eq!(read(&[&noise, "\n", START, FAILURE]), read(&[START, FAILURE]));
     }
 }
+
+#[test]
+fn error_about_a_request_of_kraft_check_is_no_fault_of_the_node() {
+    let lasts = |client: &str| {
+        let entry = |minute| {
+            format!(
+                "[2027-01-09 10:0{minute}:00,000] ERROR Unexpected error handling request RequestHeader(clientId={client}) (k)\n"
+            )
+        };
+        let log: String = (0..6).map(entry).collect();
+        lasting_error(&log, &[1], &Secrets::of([]), Duration::ZERO).is_some()
+    };
+    assert_eq!(["shop", "kraft-check"].map(lasts), [true, false]);
+}
