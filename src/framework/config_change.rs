@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::framework::caution::Caution;
-use crate::kafka::server_properties::edit::Edit;
+use crate::kafka::server_properties::edit::{Edit, escaped_line};
 
 /// Changes to the properties file of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -38,6 +38,11 @@ impl ConfigChange {
 
     pub(crate) fn name_in_file<'a>(&'a self, name: &'a str) -> &'a str {
         self.variables.get(name).map_or(name, String::as_str)
+    }
+
+    /// The line to paste into the file. Java reads a backslash as an escape, and the file as ISO-8859-1.
+    pub(crate) fn line(&self, name: &str, value: &str) -> String {
+        escaped_line(self.name_in_file(name), value)
     }
 
     /// The changes as edits of a file, without the values that are unknown or have a placeholder.
@@ -98,5 +103,22 @@ impl IntoIterator for Assignments {
 impl<N: Into<String>> FromIterator<(N, Option<String>)> for Assignments {
     fn from_iter<I: IntoIterator<Item = (N, Option<String>)>>(lines: I) -> Self {
         Self(lines.into_iter().map(|(name, value)| (name.into(), value)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::ConfigChange;
+    use crate::kafka::server_properties::ServerProperties;
+
+    #[test]
+    fn pasted_line_has_its_value() {
+        for value in [r"User:CN=a\, b", "User:CN=Müller", r"RULE:^CN=(.*?)\.x$/$1/"] {
+            let line = ConfigChange::default().line("ssl.principal.mapping.rules", value);
+            let settings = ServerProperties::parse(line.into_bytes())
+                .expect("a file")
+                .settings(|_| true);
+            assert_eq!(settings.value("ssl.principal.mapping.rules"), Some(value));
+        }
     }
 }

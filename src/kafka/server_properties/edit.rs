@@ -273,7 +273,7 @@ fn mask_secret(name: &str, value: &str) -> String {
 }
 
 /// `name=value` in ASCII, with the escapes of `java.util.Properties`.
-fn escaped_line(name: &str, value: &str) -> String {
+pub(crate) fn escaped_line(name: &str, value: &str) -> String {
     let mut line = String::new();
     // These characters would end the name, or begin a comment.
     push_escaped(&mut line, name, " =:#!");

@@ -4,6 +4,7 @@ use crate::facts::subject::list as list_nodes;
 use crate::framework::config_change::{Assignments, ConfigChange};
 use crate::framework::question::QuestionKind;
 use crate::framework::remedy::Pace;
+use crate::kafka::server_properties::edit::escaped_line;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart;
 use crate::render::Style;
@@ -142,7 +143,7 @@ fn new_files(text: &mut Text, label: &str, first: &Action, actions: &[Action], w
     let lines = |text: &mut Text, file: &NewFile, shared: bool| {
         let is_shared = |line: &(&String, &Option<String>)| files().all(|file| file.get(line.0) == Some(line.1));
         for (key, value) in file.iter().filter(|line| is_shared(line) == shared) {
-            text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
+            text.literal("        ", &escaped_line(key, value.as_deref().unwrap_or_default()));
         }
     };
     if let Some(file) = files().next() {
@@ -165,7 +166,7 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
     }) = config
     {
         for (key, value) in set.iter() {
-            text.literal("        ", &format!("{key}={}", value.as_deref().unwrap_or_default()));
+            text.literal("        ", &escaped_line(key, value.as_deref().unwrap_or_default()));
         }
     } else if let Some(
         change @ ConfigChange {
@@ -180,7 +181,7 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
         {
             let name = change.name_in_file(key);
             match (value, change.templates.get(key)) {
-                (Some(value), _) => text.literal("        set     ", &format!("{name}={value}")),
+                (Some(value), _) => text.literal("        set     ", &change.line(key, value)),
                 (None, Some(template)) => text.literal("        fill in ", &format!("{name}={template}")),
                 (None, None) => text.literal(
                     "        set     ",

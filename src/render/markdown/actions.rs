@@ -77,14 +77,8 @@ fn lines(
         .iter()
         .flat_map(|(from, to)| [format!("- {from}"), format!("+ {to}=<value of {from}>")]);
     let added = set.iter().map(|(name, value)| {
-        format!(
-            "{sign}{}={}",
-            change.name_in_file(name),
-            value
-                .as_deref()
-                .or(change.templates.get(name).copied())
-                .unwrap_or("<unknown value>")
-        )
+        let value = value.as_deref().or(change.templates.get(name).copied());
+        format!("{sign}{}", change.line(name, value.unwrap_or("<unknown value>")))
     });
     removed.chain(renamed).chain(added).collect()
 }
