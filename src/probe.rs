@@ -28,6 +28,7 @@ mod nodes;
 pub(crate) mod open_files;
 mod own_rights;
 pub mod pool;
+mod protocols;
 mod reassignments;
 pub mod rejections;
 pub mod security;

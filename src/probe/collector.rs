@@ -260,7 +260,7 @@ impl<'a> Collector<'a> {
             Target::Node(kind, address, discovered_via) => {
                 let id = self.ids.get(&address.endpoint).copied();
                 self.running.spawn(async move {
-                    let node = probe_unless_silent(&context, kind, address, discovered_via, id).await;
+                    let node = probe_with_its_protocol(&context, kind, address, discovered_via, id).await;
                     TargetResult::Node(Box::new(node))
                 })
             }
@@ -286,6 +286,12 @@ impl<'a> Collector<'a> {
     /// Stores a node, and adds the nodes that it reports to the queue.
     fn store_node(&mut self, mut node: Node) {
         self.update_silences(&node);
+        let protocols = &self.context.pool.history.protocols;
+        protocols.learn(&node);
+        let mut pending = self.waiting.iter().chain(self.running_targets.values());
+        if !pending.any(|target| matches!(target, Target::Node(NodeKind::Broker, ..))) {
+            protocols.end_wait();
+        }
         if let Ok(api_versions) = &mut node.api_versions.result {
             self.api_lists.share(&mut api_versions.apis);
         }
@@ -343,6 +349,27 @@ impl<'a> Collector<'a> {
 fn names_controllers(node: &Node) -> bool {
     let mut controllers = node.configs.result.iter().flat_map(Configs::controllers);
     controllers.next().is_some()
+}
+
+/// A broker can tell which protocol a controller uses, and the controller can contradict it.
+async fn probe_with_its_protocol(
+    context: &ProbeContext,
+    kind: NodeKind,
+    address: Address,
+    found: Option<DiscoveredVia>,
+    id: Option<NodeId>,
+) -> Node {
+    let protocols = &context.pool.history.protocols;
+    let is_fitted = kind == NodeKind::Controller && context.needs_protocol_of_controllers();
+    if is_fitted {
+        protocols.await_brokers().await;
+    }
+    loop {
+        let node = probe_unless_silent(context, kind, address.clone(), found, id).await;
+        if !(is_fitted && protocols.refute(&node)) {
+            return node;
+        }
+    }
 }
 
 /// A node that has just used up a whole timeout keeps that error, unless it responds at once.

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use crate::kafka::model::topics::PartitionDirectory;
 use crate::kafka::protocol::LastTopics;
 use crate::kafka::security::Login;
+use crate::probe::protocols::Protocols;
 use crate::probe::rejections::Rejections;
 use crate::probe::silences::Silences;
 use crate::probe::snapshot::topic_ids::TopicIds;
@@ -22,6 +23,7 @@ pub(crate) const REUSE_FACTOR: u32 = 20;
 #[derive(Default)]
 pub(crate) struct History {
     pub(crate) rejections: Rejections,
+    pub(super) protocols: Protocols,
     timed_out: Mutex<BTreeMap<Endpoint, Bytes>>,
     min_isr: Mutex<Option<(Instant, Vec<MinIsr>)>>,
     throttled_replicas: Mutex<Option<(Instant, Vec<TopicSetting>)>>,

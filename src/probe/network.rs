@@ -72,6 +72,11 @@ pub trait Network: Send + Sync + 'static {
         static PLAINTEXT: LazyLock<Security> = LazyLock::new(Security::default);
         &PLAINTEXT
     }
+
+    /// Whether the controllers have the settings of the brokers, because the user has named no others.
+    fn shares_security(&self) -> bool {
+        false
+    }
 }
 
 pub struct TcpNetwork {
@@ -132,7 +137,7 @@ impl Network for TcpNetwork {
             ..limits
         };
         let stream = timeout_at(limits.request_deadline(), tcp::secure(tcp, server, &security)).await;
-        stream.map_err(|_| Error::new(ErrorKind::TimedOut, limits.timeout_reason("TLS handshake")))?
+        stream.map_err(|_| limits.no_handshake())?
     }
 
     async fn is_own_host(&self, host: &str) -> bool {
@@ -151,6 +156,10 @@ impl Network for TcpNetwork {
 
     fn security(&self, node_kind: NodeKind) -> &Security {
         self.security.of(node_kind)
+    }
+
+    fn shares_security(&self) -> bool {
+        self.security.is_shared
     }
 
     fn metrics_credentials(&self) -> Option<Fingerprint> {

@@ -330,7 +330,7 @@ pub(crate) async fn probe_node(
         return node;
     };
     pooled.connection.limits = context.limits;
-    let security = context.security(&node);
+    let security = &context.security(&node);
     node.peer = context.pool.network.peer(pooled.connection.stream()).map(|address| {
         // SNI can't contain an IP address (RFC 6066).
         let has_name = security.tls.is_some() && node.endpoint.host.parse::<IpAddr>().is_err();
@@ -380,7 +380,9 @@ async fn read_broker(context: &ProbeContext, connection: &mut Connection, node: 
         .brokers
         .first()
         .is_some_and(|first| first.endpoint == node.endpoint);
-    let needs_configs = node.needs_configs(plan.depth) || is_first && plan.must_find_controllers();
+    let needs_configs = node.needs_configs(plan.depth)
+        || is_first && plan.must_find_controllers()
+        || node.found.is_none() && !plan.controllers.is_empty() && context.needs_protocol_of_controllers();
     let request = ConfigRequest::new(plan.depth, plan.all_settings);
     if needs_configs && let Some(id) = node.configured_id.or(listed_id) {
         let configs;
@@ -431,7 +433,7 @@ async fn read_controller(
         && !pooled.is_denied
     {
         // Only the whole configuration has the rules with which a listener names the user of a certificate.
-        let has_tls = context.pool.network.security(NodeKind::Controller).tls.is_some();
+        let has_tls = context.security(node).tls.is_some();
         let request = ConfigRequest::new(depth, context.plan.all_settings && has_tls);
         let configs;
         (node.quorum, configs) = pooled.connection.quorum_and_configs(id, request.names()).await;
@@ -512,7 +514,7 @@ async fn open(context: &ProbeContext, node: &Node) -> Opened {
     let mut response = pooled.connection.api_versions().await;
     response.result = response
         .result
-        .map_err(|error| with_client_cert_hint(error, context.security(node)));
+        .map_err(|error| with_client_cert_hint(error, &context.security(node)));
     (stopwatch.answer(response), Some(pooled))
 }
 

@@ -44,6 +44,8 @@ pub struct ZookeeperSecurity {
 pub struct ClientSecurity {
     pub brokers: Security,
     pub controllers: Security,
+    /// Whether `controllers` is only a copy of `brokers`.
+    pub is_shared: bool,
     pub zookeeper: ZookeeperSecurity,
     pub scrapes: MetricsSecurity,
 }

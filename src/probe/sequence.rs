@@ -105,6 +105,7 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
         (lacks_alter, ()) = tokio::join!(Box::pin(of_rights), certificates::read(context, &mut nodes));
     }
     scrapes.sort_by(|a, b| a.owner.cmp(&b.owner));
+    let identities = identities(context, &nodes);
     Probe {
         began,
         ended: Timestamp::now(),
@@ -115,15 +116,18 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
         controller_epochs: epochs,
         content: both_sides,
         topic_ids: ids,
-        identities: identities(context),
+        identities,
         lacks_alter,
         trial: None,
     }
 }
 
 /// A Kerberos login only knows its principal after it has got a ticket.
-fn identities(context: &ProbeContext) -> BTreeMap<NodeKind, Identity> {
-    let identity = |kind| (kind, context.pool.network.security(kind).identity());
+fn identities(context: &ProbeContext, nodes: &Nodes) -> BTreeMap<NodeKind, Identity> {
+    let identity = |kind| match nodes.values().find(|node| node.node_kind == kind) {
+        Some(node) => (kind, context.security(node).identity()),
+        None => (kind, context.pool.network.security(kind).identity()),
+    };
     [NodeKind::Broker, NodeKind::Controller].map(identity).into()
 }
 

@@ -177,6 +177,7 @@ pub(crate) fn read_all(
     logins.refuse_readers(has_untrusted_hosts)?;
     Ok(Client {
         access: ClientSecurity {
+            is_shared: controller_security.is_none(),
             controllers: controller_security.unwrap_or_else(|| broker_security.clone()),
             brokers: broker_security,
             zookeeper,
