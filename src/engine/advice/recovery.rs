@@ -26,9 +26,9 @@ use crate::rules::replicas::lost_disk::{need_their_disks, without_controllers};
 use crate::rules::replicas::outdated::{FORBID_UNCLEAN_ELECTIONS, first_to_start, outdated_brokers, start_later};
 use crate::rules::replicas::placement::HAS_REPLICAS;
 use crate::rules::restarts::outages::{
-    CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES, FINISH_REMOVAL,
-    RESTART_HANGING_NODE, RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES, START_IN_MIGRATION_MODE,
-    START_OR_REMOVE,
+    CHECK_PROTOCOL_FIRST, CHECK_SILENT_ZOOKEEPER, CHOOSE_DIRECTION, DIRECTION_AFTER_ROLLBACK, DIRECTION_WITHOUT_ZNODES,
+    FINISH_REMOVAL, RESTART_HANGING_NODE, RESTART_HANGING_NODES, START, START_ADDRESS, START_ADDRESSES,
+    START_IN_MIGRATION_MODE, START_OR_REMOVE,
 };
 use crate::rules::restarts::permission::gate_restart;
 use crate::rules::restarts::start_obstacles::{if_start_fails, obstacles};
@@ -109,7 +109,12 @@ fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
         return wait_for_each_other.then(|| for_outages(Action::new(&FORBID_UNCLEAN_ELECTIONS, &[], view), &down));
     }
     let have_hung = down.iter().all(|outage| outage.life == Life::Hangs);
-    let mut action = Action::new(start_remedy(&roles, have_hung, view), &roles, view);
+    let remedy = if down.iter().all(|outage| may_lack_tls(outage, view)) {
+        &CHECK_PROTOCOL_FIRST
+    } else {
+        start_remedy(&roles, have_hung, view)
+    };
+    let mut action = Action::new(remedy, &roles, view);
     if action.nodes.len() == 1 || down.iter().any(|outage| outage.life == Life::Hangs) {
         action.pace = Pace::InTurn;
         action.stops_nodes = true;
@@ -132,6 +137,10 @@ fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     gated.retain(|node| matches!(node, Subject::Broker(_)) && !Change::of_start(*node, view).is_empty());
     action.only_if = (!gated.is_empty()).then(|| gate_restart(&gated));
     Some(for_outages(action, &down))
+}
+
+fn may_lack_tls(outage: &Outage, view: &ClusterView<'_>) -> bool {
+    outage.error.is_silent_handshake() && view.probe.nodes_of(outage.kind).all(|node| node.certificate.is_none())
 }
 
 fn start_remedy(roles: &[Subject], have_hung: bool, view: &ClusterView<'_>) -> &'static Remedy {

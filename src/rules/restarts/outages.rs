@@ -48,6 +48,13 @@ pub(crate) const RESTART_HANGING_NODE: Remedy = START_NODE
     .when(When::Hanging)
     .stops(Pace::InTurn);
 
+/// Replaces the restart unless another node of the same kind has completed a handshake.
+pub(crate) const CHECK_PROTOCOL_FIRST: Remedy = Remedy {
+    advice: "Make sure that the listener of {nodes} uses TLS, because a plain one also ignores a handshake. Otherwise, \
+        correct security.protocol, for controllers in --controller-command-config. Only restart a node that really hangs.",
+    ..RESTART_HANGING_NODE
+};
+
 /// Names a controller by its address, because its id is unknown.
 pub(crate) const START_ADDRESS: Remedy =
     START_NODE.worded("Start the controller at {addresses} before any other node.");

@@ -2,17 +2,19 @@
 
 use kraft_check::facts::subject::Subject::Broker;
 use kraft_check::probe::snapshot::{
-    Error, ErrorKind, LeaderEpochs, Node, NodeId, Peer, Quorum, Response, Snapshot, Waiver,
+    Error, ErrorKind, LeaderEpochs, Node, NodeId, NodeKind, Peer, Quorum, Response, Snapshot, Waiver,
 };
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
 use kraft_check::report::{Presence, Report, Verdict};
+use kraft_check::simulator::Fault;
 use support::simulated::endpoint;
 
 use crate::harness::gates::{restart, rollback};
 use crate::harness::worded::Worded;
 use crate::simulator::rehearsed::HeldRehearsal;
 use crate::verdicts::migration::gates::snapshot as in_phase;
+use crate::verdicts::upgrade::to_kafka_4::{nodes, snapshot as with_faults};
 
 /// The responses of this broker, one for each probe.
 fn responses(snapshot: &mut Snapshot, id: NodeId) -> impl Iterator<Item = &mut Node> {
@@ -208,4 +210,16 @@ fn no_broker_restarts_while_zookeeper_brokers_get_no_new_leaders() {
         assert_eq!(ask("broker-1-on-kraft")["problems"][0]["id"], cause);
         assert_eq!(ask("broker-3-on-kraft")["verdict"], "open", "{fault}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn silent_handshake_names_the_protocol_before_a_restart() {
+    let mut snapshot = with_faults("broker-3-on-kraft", &[(3002, Fault::Silent)]).await;
+    for node in nodes(&mut snapshot, NodeKind::Controller) {
+        if let Err(error) = &mut node.api_versions.result {
+            *error = Error::new(ErrorKind::TimedOut, "no TLS handshake within 5 s");
+        }
+    }
+    let text = health(&snapshot).actions[0].text();
+    assert!(text.contains("security.protocol"), "{text}");
 }
