@@ -148,12 +148,16 @@ impl ServerProperties {
     #[must_use]
     pub fn started_with(mut self, overrides: &[(String, String)], variables: BTreeMap<String, String>) -> Self {
         self.entries.extend(self.entries_of_image());
+        Self { variables, ..self }.with_overrides(overrides)
+    }
+
+    pub(crate) fn with_overrides(mut self, overrides: &[(String, String)]) -> Self {
         self.entries.extend(
             overrides
                 .iter()
                 .map(|(name, value)| Entry::new(name.clone(), value.trim(), OVERRIDE, 0..0)),
         );
-        Self { variables, ..self }
+        self
     }
 
     /// As with [`Self::started_with`], an edit would lose the options.
@@ -208,6 +212,7 @@ impl ServerProperties {
 /// Whether [`Settings`] keeps the value of this setting.
 fn keeps_value(name: &str, is_public: impl Fn(&str) -> bool) -> bool {
     is_needed(name)
+        || split_prefix(name).1 == settings::TRUSTSTORE
         || user::default(split_prefix(name).1).is_some()
         || is_number(name)
         || (is_known(name) || is_public(name)) && !is_secret(name)

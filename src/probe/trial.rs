@@ -1,5 +1,6 @@
 //! Tries the next `server.properties` of a node on its host: the directories, the listeners and the connections.
 
+mod authorities;
 mod checkpoints;
 mod connections;
 mod damage;
@@ -264,7 +265,9 @@ impl Present {
             .logins_without_line(settings.mode())
             .into_iter()
             .map(|login| login.listener);
-        let started = self.started.as_ref().filter(|_| !file.is_of_container());
+        let started = self.started.clone().filter(|_| !file.is_of_container());
+        let started = started.map(|it| it.in_jvm(self.jvm.options.clone()));
+        let started = started.as_ref();
         let compare = |started: &ServerProperties| SinceStart {
             changed: started.changed_names(&file),
             loses_rights: started.loses_rights_in(&file),
@@ -309,6 +312,13 @@ impl Present {
             ..Trial::default()
         };
         (trial, file)
+    }
+
+    /// The lines of the node's last start. A stopped node has none without its former file.
+    fn own_lines(&self, is_running: bool) -> Option<Settings> {
+        let reported = || public_values(self.reported(), |it| it.is_in_file.then_some(&it.in_file));
+        let started = self.started.as_ref().map(|it| it.settings(|_| false));
+        started.or_else(|| is_running.then(reported))
     }
 
     /// The settings of the node, or of another broker if the node doesn't respond. Empty if they couldn't be read.

@@ -1,6 +1,7 @@
 //! Rules about the next `server.properties` of a node: what is wrong with it, and what couldn't be tried.
 
 pub mod access;
+mod admission;
 pub mod checks;
 pub mod cluster;
 pub(crate) mod comparison;

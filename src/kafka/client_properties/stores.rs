@@ -178,7 +178,7 @@ fn refuse(properties: &ClientProperties, property: &str, reason: &str) -> Proper
     }
 }
 
-fn truststore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> {
+pub(crate) fn truststore(properties: &ClientProperties) -> PropertiesResult<Option<Store>> {
     let password = secret(properties, "ssl.truststore.password");
     let declared = properties.get(TYPE_OF_TRUST).map(ToOwned::to_owned);
     let bytes = match (properties.get(CERTIFICATES), properties.get(LOCATION_OF_TRUST)) {

@@ -1,8 +1,11 @@
 //! Creates a rustls client configuration from `ssl.*` settings. The only crypto provider is ring.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use ring::digest::{SHA256, digest};
 use rustls::client::WebPkiServerVerifier;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::CertificateDer;
@@ -16,6 +19,7 @@ use crate::kafka::security::provider::provider;
 use crate::kafka::security::stores;
 use crate::kafka::security::stores::{Contents, StoreError, StoreErrorSource, StorePurpose};
 pub use crate::kafka::security::stores::{STORE_LIMIT, Store};
+use crate::kafka::security::subject::subject;
 use crate::kafka::security::verifier::Verifier;
 
 const TRUSTSTORE: &str = "ssl.truststore.location";
@@ -187,6 +191,23 @@ fn trust(
             HashSet::new()
         },
     ))
+}
+
+/// The subjects in a truststore, by a digest of their names and keys. A renewed certificate keeps both.
+pub(crate) fn authorities(truststore: &Store) -> Option<BTreeMap<String, String>> {
+    let describe = |certificate: &CertificateDer<'_>| {
+        let mut roots = RootCertStore::empty();
+        roots.add(certificate.clone()).ok()?;
+        let root = roots.roots.first()?;
+        let key = digest(&SHA256, &[&*root.subject, &*root.subject_public_key_info].concat());
+        let name = subject(certificate).unwrap_or_else(|| "an authority without a name".to_owned());
+        Some((STANDARD.encode(key), name))
+    };
+    trusted(truststore, &mut Vec::new())
+        .ok()?
+        .iter()
+        .map(describe)
+        .collect()
 }
 
 fn trusted(store: &Store, warnings: &mut Vec<String>) -> Result<Vec<CertificateDer<'static>>, TlsConfigError> {

@@ -17,11 +17,12 @@ const CLASSES: [&str; 5] = [
 /// The maximum edit distance of a misspelled class name. A name that differs more can be a plug-in.
 const TYPO_MAX: usize = 2;
 
+pub(super) fn is_of_kafka(module: &Module) -> bool {
+    CLASSES.contains(&module.full_class.as_str())
+}
+
 pub(super) fn require_classes(modules: &[Module], place: &str) -> Result<(), Obstacle> {
-    let Some(other) = modules
-        .iter()
-        .find(|module| !CLASSES.contains(&module.full_class.as_str()))
-    else {
+    let Some(other) = modules.iter().find(|module| !is_of_kafka(module)) else {
         return Ok(());
     };
     let is_meant =

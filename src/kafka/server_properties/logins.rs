@@ -1,5 +1,6 @@
 //! The TLS settings and the login that a node derives from its file for a listener (`ChannelBuilders.java`).
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use crate::kafka::client_properties::stores::Unopened;
 use crate::kafka::client_properties::{ClientProperties, login, stores};
 use crate::kafka::files;
 use crate::kafka::security::expiry::Expiry;
-use crate::kafka::security::tls::STORE_LIMIT;
+use crate::kafka::security::tls::{self, STORE_LIMIT};
 use crate::kafka::security::user::{self, Identity, User};
 use crate::kafka::security::{Login, Secret, identity_of, own_certificate};
 use crate::kafka::server_properties::login_modules::{
@@ -89,6 +90,18 @@ impl ServerProperties {
     /// What the node uses to log in at this listener of another node.
     pub(crate) fn client_login(&self, listener: &str, mechanism: &str) -> Result<Arc<Login>, Obstacle> {
         self.of_mechanism(listener, mechanism).login(listener, mechanism)
+    }
+
+    /// The modules of the line, or else of the JAAS file. Empty if neither can be read.
+    pub(super) fn login_modules(&self, listener: &str, mechanism: &str) -> Vec<Module> {
+        let modules = self.of_mechanism(listener, mechanism).modules(listener);
+        modules.map_or_default(|(modules, _)| modules)
+    }
+
+    /// The subjects in the truststore of this listener, by the fingerprints of their keys. `None` if it can't be read.
+    pub(crate) fn authorities(&self, listener: &str) -> Option<BTreeMap<String, String>> {
+        let properties = self.of_listener(listener).properties(&TLS, None).ok()?;
+        tls::authorities(&stores::truststore(&properties).ok()??)
     }
 
     /// Whether the JAAS file has a section for this listener.

@@ -37,6 +37,7 @@ pub const METADATA_DIR: &str = "metadata.log.dir";
 pub const MECHANISMS: &str = "sasl.enabled.mechanisms";
 pub const BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
 pub const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
+pub const CLIENT_AUTH: &str = "ssl.client.auth";
 pub const KEYSTORE: &str = "ssl.keystore.location";
 pub const KEYSTORE_PASSWORD: &str = "ssl.keystore.password";
 pub const TRUSTSTORE: &str = "ssl.truststore.location";
@@ -455,6 +456,24 @@ impl Settings {
     /// `name` is [`BROKER_MECHANISM`] or [`CONTROLLER_MECHANISM`].
     pub fn mechanism(&self, name: &str) -> &str {
         self.value(name).unwrap_or(DEFAULT_MECHANISM)
+    }
+
+    pub(crate) fn opens(&self, listener: &str) -> bool {
+        self.listeners().iter().any(|it| it.name == listener)
+    }
+
+    /// With SASL, only the line of the listener itself counts (KIP-684).
+    pub(crate) fn client_auth(&self, listener: &str) -> Option<&str> {
+        match self.protocol(listener)? {
+            "SSL" => self.value(&self.name_for(listener, CLIENT_AUTH)),
+            "SASL_SSL" => self.value(&of_listener(listener, CLIENT_AUTH)),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn asks_for_certificate(&self, listener: &str) -> bool {
+        self.client_auth(listener)
+            .is_some_and(|it| !it.eq_ignore_ascii_case("none"))
     }
 
     pub(crate) fn uses_tls(&self, listener: &str) -> bool {

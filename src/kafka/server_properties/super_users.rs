@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::kafka::client_properties::jaas::{self, JAAS};
+use crate::kafka::client_properties::jaas::Module;
 use crate::kafka::security::secret::{MASK, embeds_secret};
 use crate::kafka::security::user::User;
+use crate::kafka::server_properties::ServerProperties;
+use crate::kafka::server_properties::login_modules::is_of_kafka;
 use crate::kafka::server_properties::settings::{
-    ALLOW_EVERYONE, AUTHORIZER, STANDARD_AUTHORIZER, SUPER_USERS, Settings, of_listener,
+    ALLOW_EVERYONE, AUTHORIZER, Listener, ListenerLogin, STANDARD_AUTHORIZER, SUPER_USERS, Settings,
 };
-use crate::kafka::server_properties::{Entry, ServerProperties};
 
 /// What the next file allows, but the former one didn't.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -20,24 +21,53 @@ pub struct Gains {
     pub allows_everyone: bool,
     /// The users that a line for PLAIN newly accepts.
     pub logins: BTreeSet<String>,
+    /// The names of the lines whose logins get another module, or other options that can admit users. Since format 15.
+    #[serde(default)]
+    pub other_modules: BTreeSet<String>,
 }
+
+/// The beginnings of the options that only say how the node itself logs in, and of the users, which are compared by name.
+const HARMLESS_OPTIONS: [&str; 16] = [
+    "client",
+    "debug",
+    "doNotPrompt",
+    "extension_",
+    "isInitiator",
+    "keyTab",
+    "password",
+    "principal",
+    "refreshKrb5Config",
+    "renew",
+    "scope",
+    "serviceName",
+    "storeKey",
+    "ticketCache",
+    "unsecuredLogin",
+    "use",
+];
 
 impl ServerProperties {
     pub(crate) fn gains_in(&self, next: &Self) -> Gains {
-        // A step gives a broker the line for the controllers, on which it opens no listener.
-        let of_controllers = next.settings(|_| false).controller_listeners();
-        let admits = |entry: &&Entry| {
-            let is_of_controllers = of_controllers
-                .iter()
-                .any(|it| entry.name.starts_with(&of_listener(it, "")));
-            entry.name.ends_with(JAAS) && (self.entry(&entry.name).is_some() || !is_of_controllers)
-        };
-        let new_users = |line: &Entry| &plain_users(line) - &self.entry(&line.name).map_or_default(plain_users);
-        Gains {
+        let mut gains = Gains {
             super_users: &next.named_super_users() - &self.named_super_users(),
             allows_everyone: next.allows_everyone() && !self.allows_everyone(),
-            logins: next.effective().filter(admits).flat_map(new_users).collect(),
+            ..Gains::default()
+        };
+        let settings = next.settings(|_| false);
+        for Listener { name, .. } in settings.listeners().iter().filter(|it| settings.uses_sasl(&it.name)) {
+            for mechanism in settings.enabled_mechanisms(name) {
+                let [before, after] = [self, next].map(|file| file.login_modules(name, mechanism));
+                if mechanism == "PLAIN" {
+                    gains.logins.extend(&plain_users(&after) - &plain_users(&before));
+                }
+                if !before.is_empty() && !after.is_empty() && rules(&before) != rules(&after) {
+                    gains
+                        .other_modules
+                        .insert(ListenerLogin::new(name, mechanism).property());
+                }
+            }
         }
+        gains
     }
 
     /// A missing line end can join a secret to an entry, so such an entry is masked.
@@ -92,10 +122,20 @@ impl ServerProperties {
     }
 }
 
-fn plain_users(entry: &Entry) -> BTreeSet<String> {
-    let module = jaas::line(&entry.value).ok();
-    let users = module.iter().flat_map(|module| module.options("user_"));
+fn plain_users(modules: &[Module]) -> BTreeSet<String> {
+    let users = modules.iter().flat_map(|module| module.options("user_"));
     users.map(|(user, _)| user.to_owned()).collect()
+}
+
+/// The plug-ins, and the options that can decide about a login. A JAAS file can have Kafka's modules for several mechanisms.
+fn rules(modules: &[Module]) -> BTreeSet<(&str, &str)> {
+    let plug_ins = modules
+        .iter()
+        .filter(|it| !is_of_kafka(it))
+        .map(|it| ("", it.full_class.as_str()));
+    let options = modules.iter().flat_map(|module| module.options(""));
+    let is_rule = |(name, _): &(&str, &str)| !HARMLESS_OPTIONS.iter().any(|it| name.starts_with(it));
+    plug_ins.chain(options.filter(is_rule)).collect()
 }
 
 #[cfg(test)]
@@ -114,7 +154,8 @@ mod tests {
 
     fn file(users: &str, allows_everyone: &str, logins: &str) -> String {
         format!(
-            "super.users={users}\nallow.everyone.if.no.acl.found={allows_everyone}\n\
+            "super.users={users}\nallow.everyone.if.no.acl.found={allows_everyone}\nlisteners=IN://:1,OUT://:2\n\
+             listener.security.protocol.map=IN:SASL_SSL,OUT:SASL_SSL,CONTROLLER:SASL_SSL\nsasl.enabled.mechanisms=PLAIN\n\
              listener.name.in.plain.sasl.jaas.config=a.PlainLoginModule required {logins};"
         )
     }
@@ -140,6 +181,16 @@ mod tests {
             (new_line("out"), new_line("controller")),
             (vec!["d".to_owned()], vec![])
         );
+        let modules = |after: &str| {
+            let [before, after] = [&narrow, after].map(|it| ServerProperties::parse(it.into()).expect("a file"));
+            before.gains_in(&after).other_modules.len()
+        };
+        let other = [
+            narrow.replace("a.Plain", "b.Plain"),
+            narrow.replace("user_a", "directory"),
+            wide.clone(),
+        ];
+        assert_eq!(other.map(|it| modules(&it)), [1, 1, 0]);
         for (before, after) in [(&wide, &narrow), (&wide, &wide), (&narrow, &narrow)] {
             assert_eq!(gains(before, after), (vec![], false, vec![]));
         }

@@ -145,6 +145,9 @@ pub struct Host {
     /// The directories of the running node.
     pub former_directories: Vec<Directory>,
     pub listeners: Vec<OwnListener>,
+    /// The subjects that only the next truststore of a listener has, by the digests of their keys. Since format 15.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub new_authorities: BTreeMap<String, String>,
     pub attempts: Vec<Attempt>,
     /// The connection of a follower to the running broker. `None` unless a partition has lost all its followers.
     #[serde(default, skip_serializing_if = "Option::is_none")]

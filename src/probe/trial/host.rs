@@ -9,7 +9,7 @@ use super::damage::{Findings, Inspection};
 use super::process::Process;
 use super::user::{READ, User, account_of_kafka};
 use super::{
-    Present, Surroundings, connections, disks, is_here, is_own, limits, listeners, own_file, partitions,
+    Present, Surroundings, authorities, connections, disks, is_here, is_own, limits, listeners, own_file, partitions,
     require_static, users,
 };
 use crate::kafka::connection::Limits;
@@ -100,6 +100,9 @@ impl Present {
         let logs = self.read_logs(settings, process.is_some(), around).await;
         trial.host = Some(Host {
             listeners: listeners::open(file, settings, around, is_stopped, limits).await,
+            new_authorities: self
+                .own_lines(trial.is_running)
+                .map_or_default(|before| authorities::newly_trusted(&before, self.started.as_ref(), settings, file)),
             attempts,
             attempt_at_itself: own_attempts.into_iter().next(),
             unreadable: all_files.into_iter().filter_map(obstacle).collect(),

@@ -9,7 +9,9 @@ use kraft_check::kafka::server_properties::settings::{Line, Settings};
 use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::probe::snapshot::trial::SinceStart;
 use kraft_check::report::FindingStatus;
+use support::answers::printed_acceptances;
 
+use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::restart;
 use crate::harness::next_file::{trial, with_file};
 use crate::reviewed::hold;
@@ -21,6 +23,11 @@ const WORKING: &str = "broker.id=1\nzookeeper.connect=zk:2181\nlog.dirs=/var/lib
     listeners=IN://b1:9092\ninter.broker.listener.name=IN\n\
     listener.security.protocol.map=IN:SSL,PLAINTEXT:PLAINTEXT\nssl.keystore.location=/store\nssl.client.auth=required\n\
     authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n";
+
+/// A rule only counts for a listener that applies it.
+const WITH_LOGINS: &str = "listeners=IN://b1:9092,OUT://b1:9093\nlistener.security.protocol.map=IN:SSL,OUT:SASL_SSL\n\
+    listener.name.out.sasl.enabled.mechanisms=GSSAPI,OAUTHBEARER\nlistener.name.out.gssapi.sasl.jaas.config=a.B required;\n\
+    listener.name.out.oauthbearer.sasl.jaas.config=a.B required;\n";
 
 /// The settings whose values have a meaning of their own.
 const CHOICES: [(&str, &[&str]); 7] = [
@@ -75,7 +82,7 @@ fn values(name: &str) -> &'static [&'static str] {
 }
 
 /// What the gate knows about the former file. A draft shows the same as a backup.
-#[derive(Clone, Copy)]
+#[derive(Debug, Clone, Copy)]
 enum Way {
     InPlace,
     WithFormerFile,
@@ -90,7 +97,8 @@ impl Way {
     fn harm(self, cluster: &Snapshot, former: &str, next: &str) -> Option<String> {
         let mut snapshot = with_file(cluster, 1, Some(former), next);
         let trial = trial(&mut snapshot);
-        if matches!(self, Self::Stopped | Self::StoppedWithFormerFile) {
+        let is_stopped = matches!(self, Self::Stopped | Self::StoppedWithFormerFile);
+        if is_stopped {
             let values = trial.reported.result.iter().flatten().map(|it| (&it.name, &it.in_file));
             let lines = values.map(|(name, value)| Line {
                 number: 1,
@@ -108,7 +116,16 @@ impl Way {
                 ..SinceStart::default()
             });
         }
-        let report = restart(&[Broker(1)], &snapshot);
+        let mut report = restart(&[Broker(1)], &snapshot);
+        // No running node proves that these listeners fit the cluster, and their flaws would hide the harm.
+        while is_stopped && !closing_checks(&report).iter().any(|id| CHECKS.contains(id)) {
+            let further = printed_acceptances(&report);
+            if further.iter().all(|it| snapshot.expected.accepted.contains(it)) {
+                break;
+            }
+            snapshot.expected.accepted.extend(further);
+            report = restart(&[Broker(1)], &snapshot);
+        }
         let mut findings = report.findings.iter();
         let closing = findings.find(|it| CHECKS.contains(&it.id) && it.status < FindingStatus::Skipped)?;
         assert!(!report.verdict.is_yes(), "{}", report.summary);
@@ -123,17 +140,16 @@ async fn every_change_has_a_reviewed_answer() {
     let harm = |cluster, running: &str, next: &str| {
         let in_place = Way::InPlace.harm(cluster, running, next)?;
         let others = Way::OTHERS.map(|way| way.harm(cluster, running, next));
-        assert!(
-            others.iter().all(Option::is_some),
-            "{running}\n{next}\n{in_place}: {others:?}"
-        );
-        Some(in_place)
+        let open = (others.iter().position(Option::is_none)).map(|way| format!(", but open {:?}", Way::OTHERS[way]));
+        Some(in_place + &open.unwrap_or_default())
     };
     let mut table = String::new();
     for name in every_setting() {
         // The metadata log only concerns a node that knows the quorum.
         let (cluster, lines) = if name.starts_with("metadata.") {
             (&in_migration, of_migration.as_str())
+        } else if name.starts_with("sasl.") {
+            (&on_zookeeper, WITH_LOGINS)
         } else {
             (&on_zookeeper, "")
         };
@@ -154,4 +170,8 @@ async fn every_change_has_a_reviewed_answer() {
         }
     }
     hold("changed-settings.txt", &table);
+    assert!(
+        !table.contains("but open"),
+        "the table has a harm that only some ways find"
+    );
 }

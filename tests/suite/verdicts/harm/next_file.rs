@@ -268,10 +268,22 @@ async fn listener_must_keep_its_encryption_and_each_kind_of_login() {
         (("SASL_SSL", CERTIFICATE), ("SASL_SSL", CERTIFICATE), false),
         (("SASL_SSL", CERTIFICATE), ("SASL_SSL", ""), true),
         (("SASL_SSL", CERTIFICATE), ("SSL", CERTIFICATE), true),
-        (("SASL_SSL", ""), ("SSL", CERTIFICATE), false),
+        (("SASL_SSL", ""), ("SSL", CERTIFICATE), true),
+        (("SSL", ""), ("SSL", CERTIFICATE), false),
+        (
+            ("SASL_SSL", ""),
+            ("SASL_SSL", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512"),
+            true,
+        ),
+        (
+            ("SASL_SSL", ""),
+            ("SASL_SSL", "listener.name.out.plain.sasl.jaas.config=a.B required;"),
+            true,
+        ),
         (("SASL_SSL", ""), ("SASL_PLAINTEXT", ""), true),
         (("SASL_SSL", ""), ("SASL_SSL", TOKENS), true),
-        (("SASL_SSL", HANDLER), ("SASL_SSL", &signed), false),
+        (("SASL_SSL", HANDLER), ("SASL_SSL", &signed), true),
+        (("SASL_SSL", &signed), ("SASL_SSL", &signed), false),
     ] {
         let report = ask(&changed(&file(before), &file(after)).await);
         assert_eq!(
@@ -287,7 +299,8 @@ async fn listener_must_keep_its_encryption_and_each_kind_of_login() {
 async fn changed_rule_of_a_login_is_a_doubt_if_a_listener_keeps_using_it() {
     let rule = |name: &str, value: &str| format!("{AUTHORIZER}{name}={value}");
     for (name, is_used) in [
-        ("sasl.oauthbearer.expected.issuer", true),
+        ("sasl.oauthbearer.expected.issuer", false),
+        ("principal.builder.class", true),
         ("listener.name.plaintext.principal.builder.class", true),
         ("listener.name.other.principal.builder.class", false),
     ] {
@@ -300,4 +313,33 @@ async fn changed_rule_of_a_login_is_a_doubt_if_a_listener_keeps_using_it() {
             );
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn listener_must_not_trust_another_authority() {
+    let file = |lines| {
+        format!("listeners=SSL://b1:9092\nsecurity.inter.broker.protocol=SSL\nssl.keystore.location=/store\n{lines}")
+    };
+    let is_closed = |snapshot: &Snapshot| closing_checks(&ask(snapshot)).contains(&ACCESS);
+    let own = "ssl.client.auth=required\nssl.truststore.location=/ca";
+    for (before, after, widens) in [
+        (own, "ssl.client.auth=required", true),
+        (
+            own,
+            "ssl.client.auth=required\nlistener.name.ssl.ssl.truststore.location=/ca",
+            false,
+        ),
+        ("ssl.truststore.location=/ca", "", false),
+    ] {
+        assert_eq!(
+            is_closed(&changed(&file(before), &file(after)).await),
+            widens,
+            "{before} to {after}"
+        );
+    }
+    let mut snapshot = changed("", "").await;
+    let mut host = host(&snapshot, 1);
+    host.new_authorities = [("key".to_owned(), "CN=foreign".to_owned())].into();
+    trial(&mut snapshot).host = Some(host);
+    assert_closed_by(ACCESS, Verdict::Blocked, &snapshot);
 }
