@@ -35,6 +35,7 @@ pub mod security;
 mod sequence;
 pub(crate) mod silences;
 pub mod snapshot;
+mod strangers;
 pub mod throttles;
 pub mod topic_configs;
 pub(crate) mod topic_ids;

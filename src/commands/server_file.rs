@@ -183,7 +183,11 @@ impl ServerFile {
         if let Some(command) = &self.restart_command {
             restart::add_effect(command, &mut trial).await;
         }
+        let open_listener = Box::pin(present.test_open_listener(&trial, &around)).await;
         store(snapshot, Some(trial));
+        if let Some(probe) = snapshot.probes.last_mut().filter(|_| open_listener.is_some()) {
+            probe.open_listener = open_listener;
+        }
         Ok(file)
     }
 

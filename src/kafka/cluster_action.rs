@@ -5,8 +5,7 @@ use kafka_protocol::messages::{DescribeClusterRequest, FetchRequest};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::kafka::connection::Connection;
-use crate::kafka::protocol::{self, ApiRequest, Reader, decode, fetch_request};
-use crate::kafka::response::Response;
+use crate::kafka::protocol::{self, ApiRequest, decode, fetch_request};
 use crate::kafka::{Error, ErrorKind};
 
 /// The bits of `AclOperation`.
@@ -15,12 +14,25 @@ const CLUSTER_ACTION: i32 = 1 << 9;
 /// Kafka generates its topic ids at random.
 const NO_TOPIC: [u8; 16] = *b"kraft-check acls";
 
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ClusterRights {
+    /// Such a user can create any ACL.
+    pub(crate) may_alter: bool,
+    pub(crate) may_act_as_node: bool,
+}
+
 impl Connection {
-    pub(crate) async fn may_alter(&mut self) -> Response<bool> {
+    /// A broker reports no right to a user who lacks `Describe`.
+    pub(crate) async fn cluster_rights(&mut self, cluster_id: Option<&str>) -> Result<ClusterRights, Error> {
         let request = DescribeClusterRequest::default().with_include_cluster_authorized_operations(true);
-        let may_alter =
-            |reader: &mut Reader<'_>, version| Ok(decode::cluster_and_operations(reader, version)?.1 & ALTER != 0);
-        self.request(&request, may_alter).await
+        let (cluster, operations) = self.request(&request, decode::cluster_and_operations).await.result?;
+        if cluster_id.is_some_and(|id| id != cluster.cluster_id) {
+            return Err(other_cluster());
+        }
+        Ok(ClusterRights {
+            may_alter: operations & ALTER != 0,
+            may_act_as_node: operations & CLUSTER_ACTION != 0,
+        })
     }
 
     /// A controller checks the permission, then the cluster id, and then refuses the epoch. So it sends no records.

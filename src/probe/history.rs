@@ -14,7 +14,7 @@ use crate::probe::protocols::Protocols;
 use crate::probe::rejections::Rejections;
 use crate::probe::silences::Silences;
 use crate::probe::snapshot::topic_ids::TopicIds;
-use crate::probe::snapshot::{Endpoint, MinIsr, NodeId, Response, TopicSetting};
+use crate::probe::snapshot::{Endpoint, MinIsr, NodeId, OpenListener, Response, TopicSetting};
 
 /// The values of all topics are reused for this many times as long as they took to read. So a loop keeps a request
 /// thread busy for at most a twentieth of the time.
@@ -36,6 +36,7 @@ pub(crate) struct History {
     /// Set once the file of a node has been tried on its host.
     pub(crate) zookeeper_login: OnceLock<NodeLogin>,
     is_login_refused: AtomicBool,
+    pub(super) open_listener: OnceLock<OpenListener>,
 }
 
 /// The login of a node at the ZooKeeper of this cluster.

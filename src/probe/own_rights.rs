@@ -22,6 +22,6 @@ pub(super) fn broker_to_ask(context: &ProbeContext, nodes: &Nodes) -> Option<Nod
 /// False unless the broker reports it.
 pub(super) async fn lacks_alter(context: &ProbeContext, broker: Option<Node>) -> bool {
     let Some(broker) = broker else { return false };
-    let response = context.with_connection(&broker, async |connection| connection.may_alter().await);
-    response.await.is_ok_and(|response| response.result == Ok(false))
+    let response = context.with_connection(&broker, async |connection| connection.cluster_rights(None).await);
+    response.await.flatten().is_ok_and(|rights| !rights.may_alter)
 }

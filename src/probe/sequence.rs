@@ -26,8 +26,8 @@ use crate::probe::snapshot::{Depth, DiscoveredVia, Error, Node, NodeKind, Probe,
 use crate::probe::topic_configs::TopicConfigs;
 use crate::probe::{
     Nodes, certificates, cluster_identity, content, controller_epochs, discovery, followers, former_zookeeper, groups,
-    has_leader, leader_epochs, leaderless, leaving, mechanisms, metadata_log, own_rights, reassignments, topic_ids,
-    topics, upgrade, zookeeper,
+    has_leader, leader_epochs, leaderless, leaving, mechanisms, metadata_log, own_rights, reassignments, strangers,
+    topic_ids, topics, upgrade, zookeeper,
 };
 
 /// A response to `DescribeQuorum` that is older is requested again. A silent node delays the rest of the probe.
@@ -104,6 +104,7 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
         let of_rights = own_rights::lacks_alter(context, own_rights::broker_to_ask(context, &nodes));
         (lacks_alter, ()) = tokio::join!(Box::pin(of_rights), certificates::read(context, &mut nodes));
     }
+    let open_listener = strangers::read(context, &nodes).await;
     scrapes.sort_by(|a, b| a.owner.cmp(&b.owner));
     let identities = identities(context, &nodes);
     Probe {
@@ -118,6 +119,7 @@ pub(super) async fn run(context: &Arc<ProbeContext>) -> Probe {
         topic_ids: ids,
         identities,
         lacks_alter,
+        open_listener,
         trial: None,
     }
 }

@@ -160,9 +160,21 @@ pub struct Probe {
     /// Whether a broker has reported that kraft-check may not change the cluster. Since format 14.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_alter: bool,
+    /// Requested if the controllers admit an anonymous user, or the next file of one would. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub open_listener: Option<OpenListener>,
     /// The trial of a node's next file. `None` without `--server-properties`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trial: Option<Box<trial::Trial>>,
+}
+
+/// A listener at which a broker with an authorizer requires no login.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OpenListener {
+    pub name: String,
+    /// Whether its clients may create ACLs, so that they have no right to gain.
+    pub may_alter: Result<bool, Error>,
 }
 
 impl Probe {

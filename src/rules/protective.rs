@@ -10,6 +10,7 @@ use crate::rules::prelude::*;
 use crate::rules::quorum::temporary::METADATA_IS_DURABLE;
 use crate::rules::replicas::stray_directories::NO_STRAY_DIRECTORY;
 use crate::rules::security::authorizer::{CONTROLLER_HAS_AUTHORIZER, NO_AUTHORIZER_LOST};
+use crate::rules::security::rights::CONTROLLERS_REFUSE_STRANGERS;
 use crate::rules::settings::controllers::CONTROLLER_HAS_SETTINGS;
 use crate::rules::settings::duties::BROKER_IS_AS_STRICT;
 use crate::rules::settings::strictness::{CONTROLLER_IS_AS_STRICT, CONTROLLERS_COMPARED};
@@ -33,6 +34,7 @@ pub(crate) static PROTECTIVE: &[Check] = &[
     CONTROLLER_HAS_SETTINGS,
     CONTROLLER_IS_AS_STRICT,
     CONTROLLERS_COMPARED,
+    CONTROLLERS_REFUSE_STRANGERS,
     NO_AUTHORIZER_LOST,
     SAME_ACCESS,
     SAME_RETENTION,

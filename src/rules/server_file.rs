@@ -23,6 +23,7 @@ pub mod logins;
 pub(crate) mod lost_id;
 pub(crate) mod missing_records;
 pub mod mode;
+mod new_controller;
 pub mod other_nodes;
 pub mod plug_ins;
 mod records;

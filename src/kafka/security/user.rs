@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::kafka::security::kerberos::local_name::{RULES, local_name};
 use crate::kafka::security::mapping_rules::{MAPPING_RULES, MappingRules, Unmapped};
 
+pub(crate) const ANONYMOUS: &str = "User:ANONYMOUS";
+
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const BUILDER: &str = "principal.builder.class";
 const DEFAULT_BUILDER: &str = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";

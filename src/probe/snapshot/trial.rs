@@ -88,6 +88,8 @@ pub struct Trial {
 pub struct Privileges {
     pub super_users: BTreeSet<String>,
     pub allows_everyone: bool,
+    /// For a controller: the user of kraft-check at the brokers, if it may neither create ACLs nor act as a node there.
+    pub weak_user: Option<String>,
     /// Why a test has failed.
     pub error: Option<Error>,
 }

@@ -8,15 +8,16 @@ use super::connections::{self, own_address};
 use super::{Present, Surroundings, limits};
 use crate::kafka::connection::Connection;
 use crate::kafka::rights::Privilege;
-use crate::kafka::security::user::Identity;
+use crate::kafka::security::user::{ANONYMOUS, Identity};
 use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{
-    ACL_AUTHORIZER, ALLOW_EVERYONE, AUTHORIZER, STANDARD_AUTHORIZER, Settings,
+    ACL_AUTHORIZER, ALLOW_EVERYONE, AUTHORIZER, Mode, STANDARD_AUTHORIZER, Settings,
 };
 use crate::probe::certificates::address;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::trial::{Attempt, Outcome, Peer, Privileges, Trait, Trial};
-use crate::probe::snapshot::{Configs, Endpoint, Error, Node, NodeKind};
+use crate::probe::snapshot::{Configs, Endpoint, Error, Node, NodeKind, OpenListener};
+use crate::probe::strangers;
 
 /// A login, and the running node at which it is tested.
 struct Test<'a> {
@@ -26,17 +27,31 @@ struct Test<'a> {
 }
 
 impl Present {
-    /// Uses the logins of the node only after [`Self::try_host`] has found its host.
-    pub async fn test_privileges(&self, file: &ServerProperties, trial: &mut Trial, around: &Surroundings<'_>) {
-        if trial.since_start.is_some() || trial.traits.contains(&Trait::OlderThanStart) {
-            return;
-        }
-        // Trying the host can have used up the time of the earlier requests.
-        let context = ProbeContext {
+    /// Trying the host can have used up the time of the earlier requests.
+    fn new_context(&self) -> ProbeContext {
+        ProbeContext {
             pool: Arc::clone(&self.context.pool),
             plan: self.context.plan.clone(),
             limits: limits(&self.context.plan),
-        };
+        }
+    }
+
+    /// Brokers forward the requests of their clients, so the rights at a controller apply at each of their ports.
+    pub async fn test_open_listener(&self, trial: &Trial, around: &Surroundings<'_>) -> Option<OpenListener> {
+        let admits_strangers = trial.super_users.contains(ANONYMOUS)
+            || trial.unprivileged_user.as_deref() == Some(ANONYMOUS)
+            || trial.traits.contains(&Trait::AllowsEveryone);
+        let broker = running(NodeKind::Broker, around).filter(|_| admits_strangers && is_of_controller(trial))?;
+        strangers::test(&self.new_context(), broker).await
+    }
+
+    /// Uses the logins of the node only after [`Self::try_host`] has found its host.
+    pub async fn test_privileges(&self, file: &ServerProperties, trial: &mut Trial, around: &Surroundings<'_>) {
+        let has_former_file = trial.since_start.is_some() || trial.traits.contains(&Trait::OlderThanStart);
+        if has_former_file || !trial.settings.has(AUTHORIZER) {
+            return;
+        }
+        let context = self.new_context();
         let mut found = Privileges::default();
         for kind in [NodeKind::Broker, NodeKind::Controller] {
             let Some(node) = running(kind, around) else { continue };
@@ -65,8 +80,26 @@ impl Present {
                 test.note(result, trial, &mut found);
             }
         }
+        if let Some(broker) = running(NodeKind::Broker, around).filter(|_| is_of_controller(trial)) {
+            found.weak_user = weak_user(&context, broker).await;
+        }
         trial.privileges = found;
     }
+}
+
+fn is_of_controller(trial: &Trial) -> bool {
+    trial.settings.mode() == Mode::MigratingController
+}
+
+async fn weak_user(context: &ProbeContext, broker: &Node) -> Option<String> {
+    let rights = context
+        .with_connection(broker, async |it| it.cluster_rights(None).await)
+        .await;
+    let is_weak = rights.flatten().is_ok_and(|it| !it.may_alter && !it.may_act_as_node);
+    broker
+        .user(context.security(broker).identity())
+        .principal()
+        .filter(|_| is_weak)
 }
 
 impl<'a> Test<'a> {
@@ -89,7 +122,7 @@ impl<'a> Test<'a> {
         let is_doubted = trial.super_users.contains(&self.principal) && !found.super_users.contains(&self.principal);
         let may_show_everyone = trial.traits.contains(&Trait::AllowsEveryone) && !found.allows_everyone;
         // A firewall can keep strangers from the controllers, but not from the brokers.
-        let is_stranger = self.principal == "User:ANONYMOUS" && trial.settings.mode().is_broker();
+        let is_stranger = self.principal == ANONYMOUS && trial.settings.mode().is_broker();
         match self.node.node_kind {
             NodeKind::Broker => is_doubted || may_show_everyone,
             NodeKind::Controller => is_doubted && !is_stranger,

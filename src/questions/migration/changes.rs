@@ -169,7 +169,7 @@ fn add_authorizer(view: &ClusterView<'_>, set: &mut Assignments, cautions: &mut 
             "set-super-users",
             "file-fits-cluster",
             "super.users must keep all super users of the brokers, or your administrators lose their rights. \
-             It also needs the user of every controller and of every broker, which is User:ANONYMOUS without a login.",
+             It also needs the user of every controller and of every broker. Only add User:ANONYMOUS if the brokers have it.",
         ));
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::facts::migration_state::is_migrated;
 use crate::facts::users::own_user;
-use crate::kafka::security::user::User;
+use crate::kafka::security::user::{ANONYMOUS, Identity, User};
 use crate::kafka::server_properties::settings::AUTHORIZER;
 use crate::rules::commands::bootstrap_server;
 use crate::rules::manual_steps::CONTROLLER_CONFIGURATION;
@@ -36,6 +36,11 @@ pub(crate) const fn grant(holder: Holder, place: NodeKind, is_migrated: bool) ->
 /// How the user of a node gets `ClusterAction` at this kind of peer.
 pub(crate) fn allow_cluster_action(view: &ClusterView<'_>, user: &User, holder: Holder, place: NodeKind) -> Caution {
     let caution = match grant(holder, place, is_migrated(view).is_proven()) {
+        Grant::SuperUser if user.principal().as_deref() == Some(ANONYMOUS) => Caution::repair(
+            "allow-cluster-action",
+            "Give the listener of the controllers a login. Only add {user} to their super.users if the brokers have it, \
+             because it also applies to every port of the brokers.",
+        ),
         Grant::SuperUser => Caution::repair(
             "allow-cluster-action",
             "If the user is the right one, add {user} to super.users of all controllers, and restart them one at a \
@@ -52,6 +57,69 @@ pub(crate) fn allow_cluster_action(view: &ClusterView<'_>, user: &User, holder: 
     };
     caution.with("user", user.principal().unwrap_or_else(|| user.to_string()))
 }
+
+/// Whether the clients without a login would gain a right as super users of the controllers.
+pub(crate) fn strangers_would_gain(view: &ClusterView<'_>) -> Truth {
+    let listener = view.probe.open_listener.as_ref();
+    listener.map_or(Truth::False, |it| {
+        it.may_alter.as_ref().ok().map(|may_alter| !may_alter).into()
+    })
+}
+
+pub(crate) fn describe_strangers(view: &ClusterView<'_>) -> String {
+    view.probe.open_listener.as_ref().map_or_default(|listener| {
+        let unread = listener.may_alter.as_ref().err();
+        let unread = unread.map_or_default(|it| format!(", whose present rights weren't read ({})", it.message));
+        format!("every client at the listener {} of the brokers{unread}", listener.name)
+    })
+}
+
+/// The first gate finds the same in the file, but not everybody asks it with one.
+pub(crate) const CONTROLLERS_REFUSE_STRANGERS: Check = check(Definition {
+    id: "controllers-refuse-strangers",
+    scope: Cluster,
+    span: Span::Only(Moment::Entry),
+    assertion: STRANGERS_GAIN.is(false),
+    failure: Failure::Blocker(Severity::Error),
+    predicate: "gives clients without a login no new right",
+    passed: "the controllers give clients without a login no new right",
+    failed: "the controllers admit User:ANONYMOUS, which would give new rights to clients without a login{examples}",
+    unknown: "can't rule out that the controllers give new rights to clients without a login",
+    because: "From the metadata migration on, brokers forward each change with the user of its client. The rights at \
+        the controllers then apply at every port of the brokers.",
+    source: "KIP-590; observed on 3.9.2: an anonymous client created its own ACL",
+    manual_steps: &[CONTROLLER_CONFIGURATION],
+    remedy: Remedy::new(
+        "secure-controllers",
+        "Give the listener of {controllers} a login or client certificates. Remove User:ANONYMOUS from super.users, and \
+         give allow.everyone.if.no.acl.found the value of the brokers. Then {restart}.",
+    )
+    .on(Targets::Controllers)
+    .stops(Pace::LeaderLast),
+})
+.advises_on_doubt()
+.acceptable(Risk::of_both(
+    Loss::Irreversible,
+    "Every client at that listener can then create ACLs, and so read and delete every topic.",
+))
+.protects(&[Change::BeginsMigration]);
+
+/// Before the metadata migration, the controllers have no ACL that could explain their response.
+const STRANGERS_GAIN: Signal<bool> = signal("new rights for clients without a login", |view, _| {
+    let is_admitted = view.probe.identities.get(&NodeKind::Controller) == Some(&Identity::Anonymous)
+        && view
+            .responding(NodeKind::Controller)
+            .any(|node| node.quorum.result.is_ok())
+        && !is_migrated(view).is_proven();
+    match Truth::from(is_admitted).and(|| strangers_would_gain(view)).into_known() {
+        Some(gain) => Ok(Measurement::new(gain, None).with_examples(gain.then(|| describe_strangers(view)))),
+        None => unknown(
+            ErrorKind::NotTried,
+            format!("that is {}", describe_strangers(view)),
+            None,
+        ),
+    }
+});
 
 /// If the file of the controllers has lost a user, nothing else shows it, because Kafka hides `super.users`.
 pub(crate) const CONTROLLERS_ADMIT_USER: Check = check(Definition {

@@ -3,6 +3,7 @@
 
 use crate::facts::control::all_running_without_flag;
 use crate::facts::values::BrokerSetting;
+use crate::kafka::security::user::ANONYMOUS;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ADVERTISED_LISTENERS, ALLOW_EVERYONE, AUTHORIZER, LISTENERS, Listener, MECHANISMS, PROTOCOL_MAP,
     STANDARD_AUTHORIZER, SUPER_USERS, Settings,
@@ -12,7 +13,9 @@ use crate::probe::snapshot::trial::Trait;
 use crate::rules::content::has_items;
 use crate::rules::prelude::*;
 use crate::rules::security::authorizer::any_broker_has_authorizer;
+use crate::rules::security::rights::strangers_would_gain;
 use crate::rules::server_file::flaw::Flaw;
+use crate::rules::server_file::new_controller::is_copy_of_broker;
 use crate::rules::server_file::{ADDRESSES, NAMES, NextFile, SASL};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::configs;
@@ -201,11 +204,9 @@ pub(crate) fn not_compared(file: NextFile<'_, '_>) -> Option<String> {
 
 /// Only the copy of a broker's file is known to have the super users of the brokers.
 pub(crate) fn unknown_super_users(file: NextFile<'_, '_>) -> Option<String> {
-    let mut changes = file.trial.changes.iter().flatten();
-    let is_copy = changes.any(|it| it.name == AUTHORIZER && it.before.as_deref() == Some(ACL_AUTHORIZER));
     let text = "whether super.users has all super users of the brokers, which Kafka hides";
     let is_due = file.is_new_controller() && file.is_provisioning() && file.settings.has(AUTHORIZER);
-    (is_due && !is_copy).then(|| text.to_owned())
+    (is_due && !is_copy_of_broker(file)).then(|| text.to_owned())
 }
 
 /// Why kraft-check couldn't query a new controller with this file.
@@ -228,6 +229,13 @@ pub(crate) fn own_login_refused(file: NextFile<'_, '_>) -> Option<String> {
     }
     // `file-fits-cluster` reports the user of the nodes.
     let user = (login.unprivileged_user.as_ref()).filter(|it| Some(*it) != file.trial.unprivileged_user.as_ref())?;
+    let is_stranger = user == ANONYMOUS && strangers_would_gain(file.view).may_be();
+    if is_stranger || file.trial.privileges.weak_user.as_ref() == Some(user) {
+        return Some(format!(
+            "kraft-check needs the login of a super user in --controller-command-config before the metadata migration, \
+             because {user} isn't one"
+        ));
+    }
     Some(format!(
         "add {user} to super.users, or kraft-check can't query the controllers before the metadata migration"
     ))

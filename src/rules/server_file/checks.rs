@@ -580,7 +580,8 @@ const OWN_LOGIN_REFUSED: Notice = Notice {
     meaning: "Until the metadata migration, the controllers have neither SCRAM users nor ACLs. They only \
         respond to a super user with another login.",
     manual_steps: &[NEW_CONFIGURATION],
-    advice: "Give kraft-check a login that the controllers accept, and add its user to their super.users.",
+    advice: "Let kraft-check log in at the controllers as one of their super users. A user that you add to them also \
+        gets all rights at the brokers.",
     documentation: documentation::SASL,
 };
 

@@ -6,8 +6,8 @@
 //! 2. The file of its last start, if this host still has it.
 //! 3. A running broker, for a stopped node or a controller. That proves nothing, so each flaw is only a doubt.
 //!
-//! A dynamic setting replaces its line on both sides. A node that has never run has nothing to lose, and
-//! `controller-is-as-strict` judges new controllers before they take over.
+//! A dynamic setting replaces its line on both sides. A node that has never run has nothing to lose.
+//! `new_controller.rs` and `controller-is-as-strict` judge new controllers before they take over.
 
 use crate::facts::change::Change;
 use crate::framework::loss::Loss;

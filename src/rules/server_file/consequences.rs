@@ -4,7 +4,7 @@
 //! file, and the rules judge the result, until they find nothing new. The host isn't tried again, so a store or a
 //! password can still be wrong.
 
-use crate::kafka::server_properties::settings::{ADDED, Line, SUPER_USERS, Settings};
+use crate::kafka::server_properties::settings::{ADDED, ALLOW_EVERYONE, Line, PROTOCOL_MAP, SUPER_USERS, Settings};
 use crate::probe::snapshot::trial::{Trait, Trial};
 use crate::rules::server_file::flaw::Flaw;
 use crate::rules::server_file::table::{RANKS, Use, rules};
@@ -85,7 +85,14 @@ fn repair(trial: &mut Trial, flaws: &[Flaw]) {
             value: value.clone(),
             is_padded: false,
         }));
-        if names.contains(&SUPER_USERS) {
+        if let Some((_, Some(users))) = flaw.set.iter().find(|(name, _)| name == SUPER_USERS) {
+            trial.super_users = users.split_terminator(';').map(ToOwned::to_owned).collect();
+        }
+        if flaw.remove.contains(&ALLOW_EVERYONE) {
+            trial.traits.remove(&Trait::AllowsEveryone);
+        }
+        // With another protocol, the nodes have other users.
+        if names.contains(&SUPER_USERS) || names.contains(&PROTOCOL_MAP) {
             trial.unprivileged_user = None;
             trial.unprivileged_peers.clear();
         }

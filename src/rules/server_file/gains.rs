@@ -10,10 +10,11 @@ use crate::kafka::server_properties::settings::{
 use crate::probe::snapshot::trial::{Gains, Trait, Trial};
 use crate::rules::server_file::comparison::{Comparison, judge, lost_duties};
 use crate::rules::server_file::flaw::{Cure, Flaw};
-use crate::rules::server_file::{NextFile, admission};
+use crate::rules::server_file::{NextFile, admission, new_controller};
 
 pub(crate) fn flaws(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let mut flaws = lost_duties(file);
+    flaws.extend(new_controller::gains(file));
     flaws.extend(judge(file, |comparison| {
         let mut flaws = rights(comparison);
         flaws.extend(comparison.weakenings(Loss::Irreversible));

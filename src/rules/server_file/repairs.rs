@@ -15,9 +15,10 @@ pub(crate) fn repair_of(flaws: Vec<Flaw>) -> ConfigChange {
             }
         }
         if let Some(template) = flaw.template {
+            let unknown = flaw.set.iter().filter(|(_, value)| value.is_none());
             change
                 .templates
-                .extend(flaw.set.iter().map(|(name, _)| (name.clone(), template)));
+                .extend(unknown.map(|(name, _)| (name.clone(), template)));
         }
         // A later flaw has the last word about a line.
         let is_replaced = |name: &str| flaw.set.iter().any(|(other, _)| other == name) || flaw.remove.contains(&name);
@@ -141,6 +142,21 @@ const fn id_and_text(cure: &Cure) -> (&'static str, &'static str) {
             "admit-nodes",
             "Use the same super.users on all controllers. It needs the users of all controllers, or they elect no \
              leader, and those of all brokers, or the brokers can't register.",
+        ),
+        Cure::SecureControllers => (
+            "secure-controllers",
+            "Let the nodes log in at the controllers as a super user of the brokers. The brokers and kraft-check then \
+             need that login, too.",
+        ),
+        Cure::UseOtherLogin => (
+            "use-other-login",
+            "Remove that user. In --controller-command-config, use a super user of the brokers, or a login that only the \
+             controllers accept.",
+        ),
+        Cure::StartFromCopy => (
+            "start-from-copy",
+            "If the brokers have the same value, let the gate write this file from the copy of a broker's, with \
+             -o properties=FILE.",
         ),
         Cure::CorrectJaasFile => (
             "correct-jaas-file",

@@ -3,15 +3,25 @@
 use crate::facts::subject::join_first;
 use crate::kafka::security::mapping_rules::MAPPING_RULES;
 use crate::kafka::security::secret::MASK;
-use crate::kafka::security::user::Name;
+use crate::kafka::security::user::{ANONYMOUS, Name};
 use crate::kafka::server_properties::settings::SUPER_USERS;
+use crate::rules::security::rights::{describe_strangers, strangers_would_gain};
 use crate::rules::security::templates::SUPER_USERS_TEMPLATE;
 use crate::rules::server_file::NextFile;
 use crate::rules::server_file::flaw::{Cure, Flaw};
+use crate::rules::server_file::new_controller::with_login;
 
 /// Judges `super.users` directly, because an edit in place leaves nothing to compare with.
 pub(super) fn missing_users(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let own = file.trial.unprivileged_user.as_ref();
+    if own.is_some_and(|user| user == ANONYMOUS) && file.is_new_controller() && strangers_would_gain(file.view).may_be()
+    {
+        let clause = format!(
+            "the listener of the controllers needs a login, because {ANONYMOUS} in super.users would give all rights to {}",
+            describe_strangers(file.view)
+        );
+        return vec![with_login(file, Flaw::new(clause).despite_running_node())];
+    }
     let peers = file.trial.unprivileged_peers.iter();
     let peers: Vec<String> = peers
         .filter(|it| file.is_new_controller() && Some(*it) != own)

@@ -3,7 +3,7 @@
 use kraft_check::facts::subject::Subject::Controller;
 use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::snapshot::trial::{Directory, DirectoryContent, DiskUsage, Host};
-use kraft_check::probe::snapshot::{NodeKind, Snapshot, Waiver};
+use kraft_check::probe::snapshot::{NodeKind, OpenListener, Snapshot, Waiver};
 use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::plan::{Times, plan};
 use kraft_check::report::{FindingStatus, Report, Verdict};
@@ -171,5 +171,22 @@ async fn controller_may_only_allow_everyone_if_the_brokers_do_or_have_no_authori
         }
         let is_closed = closing_checks(&migrate(&snapshot)).contains(&"controller-is-as-strict");
         assert_eq!(is_closed, is_doubt, "{of_brokers:?}, {of_controllers:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn controllers_only_admit_strangers_who_have_all_rights_already() {
+    let cluster = snapshot("quorum-up").await;
+    let with_rights = |may_alter| {
+        let mut snapshot = cluster.clone();
+        let name = "OPEN".to_owned();
+        snapshot.probes.last_mut().expect("a probe").open_listener = Some(OpenListener { name, may_alter });
+        snapshot
+    };
+    assert_eq!(migrate(&with_rights(Ok(true))).verdict, Verdict::Complete);
+    let refused = Error::new(ErrorKind::Refused, "connection refused");
+    for (may_alter, verdict) in [(Ok(false), Verdict::Blocked), (Err(refused), Verdict::Unknown)] {
+        let waiver = Waiver::Id("controllers-refuse-strangers");
+        assert_needs_acceptance(migrate, &with_rights(may_alter), verdict, waiver);
     }
 }

@@ -364,6 +364,7 @@ async fn each_failed_requirement_closes_its_gate() {
             "zookeeper-was-read",
             "controller-is-as-strict",
             "controllers-compared",
+            "controllers-refuse-strangers",
             "brokers-have-authorizer",
             "same-access",
             "same-retention",
