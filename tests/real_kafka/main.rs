@@ -95,6 +95,7 @@ mod security {
     mod own_certificates;
     mod pasted_logins;
     mod permissions;
+    mod strangers;
     mod zookeeper;
 }
 

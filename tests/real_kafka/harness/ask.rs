@@ -5,6 +5,7 @@ pub(crate) mod admin;
 pub(crate) mod content;
 pub(crate) mod groups;
 pub(crate) mod log;
+pub(crate) mod strangers;
 
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
@@ -379,6 +380,14 @@ pub(crate) fn allow(node: SocketAddr, principal: &str, resource: i8, name: &str,
 }
 
 fn rule(node: SocketAddr, principal: &str, resource: i8, name: &str, operation: i8, permission: i8) -> io::Result<()> {
+    let answer = ask(node, 3, &new_acl(principal, resource, name, operation, permission))?;
+    match answer.results.first().map(|result| result.error_code) {
+        Some(0) => Ok(()),
+        error => Err(io::Error::other(format!("CreateAcls error {error:?}"))),
+    }
+}
+
+fn new_acl(principal: &str, resource: i8, name: &str, operation: i8, permission: i8) -> CreateAclsRequest {
     let rule = AclCreation::default()
         .with_resource_type(resource)
         .with_resource_name(StrBytes::from_string(name.to_owned()))
@@ -387,11 +396,7 @@ fn rule(node: SocketAddr, principal: &str, resource: i8, name: &str, operation: 
         .with_host(StrBytes::from_static_str("*"))
         .with_operation(operation)
         .with_permission_type(permission);
-    let answer = ask(node, 3, &CreateAclsRequest::default().with_creations(vec![rule]))?;
-    match answer.results.first().map(|result| result.error_code) {
-        Some(0) => Ok(()),
-        error => Err(io::Error::other(format!("CreateAcls error {error:?}"))),
-    }
+    CreateAclsRequest::default().with_creations(vec![rule])
 }
 
 pub(crate) fn broker_ids(answer: &MetadataResponse) -> BTreeSet<i32> {
@@ -503,7 +508,11 @@ fn describe_quorum_request() -> DescribeQuorumRequest {
 }
 
 fn ask<Q: Request>(node: SocketAddr, version: i16, question: &Q) -> io::Result<Q::Response> {
-    let mut frame = exchange(node, version, question)?;
+    ask_on(&mut connect(node)?, version, question)
+}
+
+fn ask_on<Q: Request>(stream: &mut (impl Read + Write), version: i16, question: &Q) -> io::Result<Q::Response> {
+    let mut frame = exchange_on(stream, version, question)?;
     let header = ResponseHeader::decode(&mut frame, Q::Response::header_version(version)).map_err(io::Error::other)?;
     if header.correlation_id != CORRELATION {
         return Err(io::Error::other("the response has the wrong correlation id"));
@@ -511,13 +520,20 @@ fn ask<Q: Request>(node: SocketAddr, version: i16, question: &Q) -> io::Result<Q
     Q::Response::decode(&mut frame, version).map_err(io::Error::other)
 }
 
-/// Returns the response without its length prefix.
-fn exchange<Q: Request>(node: SocketAddr, version: i16, question: &Q) -> io::Result<Bytes> {
-    let mut stream = TcpStream::connect_timeout(&node, CONNECT_LIMIT)?;
+fn connect(node: SocketAddr) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect_timeout(&node, CONNECT_LIMIT)?;
     stream.set_nodelay(true)?;
     stream.set_read_timeout(Some(ANSWER_LIMIT))?;
     stream.set_write_timeout(Some(ANSWER_LIMIT))?;
+    Ok(stream)
+}
 
+/// Returns the response without its length prefix.
+fn exchange<Q: Request>(node: SocketAddr, version: i16, question: &Q) -> io::Result<Bytes> {
+    exchange_on(&mut connect(node)?, version, question)
+}
+
+fn exchange_on<Q: Request>(stream: &mut (impl Read + Write), version: i16, question: &Q) -> io::Result<Bytes> {
     let header = RequestHeader::default()
         .with_request_api_key(Q::KEY)
         .with_request_api_version(version)

@@ -59,6 +59,8 @@ pub(crate) struct Lab {
     unformatted: Vec<(i32, Vec<String>)>,
     /// Whether the nodes log at level INFO, which costs CPU time.
     pub(crate) is_verbose: bool,
+    /// Whether they at least log at level WARN. No entry may be about a request of kraft-check.
+    pub(crate) logs_warnings: bool,
     /// For the nodes, and in `KAFKA_OPTS` for kraft-check.
     pub(crate) jvm_option: Option<String>,
     /// The environment of the nodes.
@@ -81,6 +83,7 @@ impl Lab {
             hosts: BTreeMap::new(),
             unformatted: Vec::new(),
             is_verbose: false,
+            logs_warnings: false,
             jvm_option: None,
             variables: Vec::new(),
             unprivileged: BTreeSet::new(),
@@ -292,7 +295,8 @@ impl Lab {
         let kafka = self.software(id);
         let folder = self.home(id);
         let mut java: Command = kafka.java(256);
-        java.args(self.is_verbose.then(|| logging::configure(kafka, &folder)));
+        let level = if self.is_verbose { "INFO" } else { "WARN" };
+        java.args((self.is_verbose || self.logs_warnings).then(|| logging::configure(kafka, &folder, level)));
         let mut jars = kafka.class_path();
         if self.unprivileged.contains(&id) {
             jars = folder.join("jars/*");
@@ -666,10 +670,16 @@ impl Drop for Lab {
         for jvm in self.hosts.values_mut().filter_map(|host| host.jvm.as_mut()) {
             jvm.kill();
         }
+        let logs: Vec<String> = self.hosts.keys().map(|id| self.log_text(*id)).collect();
         self.hosts.clear();
         if thread::panicking() {
-            eprintln!("the folder of the cluster is kept: {}", self.folder.display());
-        } else if let Err(error) = fs::remove_dir_all(&self.folder) {
+            return eprintln!("the folder of the cluster is kept: {}", self.folder.display());
+        }
+        let mut complaints = logs.iter().flat_map(|log| logging::complaints(log));
+        if let Some(entry) = complaints.find(|it| it.contains("clientId=kraft-check,")) {
+            panic!("kraft-check has caused this entry in {}: {entry}", self.folder.display());
+        }
+        if let Err(error) = fs::remove_dir_all(&self.folder) {
             eprintln!("{} stays: {error}", self.folder.display());
         }
     }

@@ -17,6 +17,7 @@ use strum::VariantArray;
 use self::setup::{
     Authorizer, Certificate, Delivery, Directories, LoginPlace, Mechanism, Protocol, Setup, Store, Zookeeper,
 };
+use crate::harness::ask::strangers::{Stranger, foreign_keys};
 use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::network;
 use crate::procedures::replay::{Replay, Step, Tally};
@@ -228,7 +229,27 @@ fn start(setup: &Setup) -> Replay {
     replay.write_config(&controllers, Some(files::logins_of_kraft_check(setup, &folder)));
     start_zookeeper(setup, &mut replay);
     replay.start_brokers();
+    if setup.authorizer != Authorizer::None {
+        replay.watch(strangers(setup, &replay));
+    }
     replay
+}
+
+/// At the listener between the brokers: one with a foreign certificate, and one with a login but no ACL.
+fn strangers(setup: &Setup, replay: &Replay) -> Vec<Stranger> {
+    let (protocol, folder) = (setup.between_brokers, replay.lab.folder());
+    let has_plain = protocol.has_sasl() && setup.mechanism == Mechanism::Plain;
+    if !has_plain && protocol != Protocol::Ssl {
+        return Vec::new();
+    }
+    let keys = protocol.has_tls().then(|| foreign_keys(folder, "localhost"));
+    let at_broker = |id| Stranger {
+        name: "a stranger",
+        address: replay.ports[&id].internal,
+        keys: keys.clone(),
+        login: has_plain.then_some(("shop", files::PASSWORD)),
+    };
+    setup.brokers().into_iter().map(at_broker).collect()
 }
 
 fn start_zookeeper(setup: &Setup, replay: &mut Replay) {

@@ -10,6 +10,7 @@ use support::programs::example;
 
 use crate::KAFKA;
 use crate::harness::answers::{ids, printed_acceptance};
+use crate::harness::ask::strangers::{Stranger, rights};
 use crate::harness::client::Client;
 use crate::harness::distribution::Distribution;
 use crate::harness::lab::{Lab, ZOOKEEPER_IDS};
@@ -141,6 +142,8 @@ pub(super) struct Replay {
     pub(super) image: Option<String>,
     /// Whether the files of earlier steps are asked with `gate rollback`.
     pub(super) is_rolling_back: bool,
+    /// With the rights that they had at the beginning. No restart may add one.
+    strangers: (Vec<Stranger>, BTreeSet<String>),
     pub(super) tally: Tally,
 }
 
@@ -190,6 +193,7 @@ impl Replay {
     ) -> Self {
         let mut lab = Lab::plan_zookeeper(&Distribution::fetch(kafka), 1, &[], "");
         lab.is_verbose = std::env::var_os("KRAFT_CHECK_TEST_SETUPS").is_some();
+        lab.logs_warnings = true;
         let mut ports = BTreeMap::new();
         for id in [brokers, controllers].concat() {
             let [client, internal, controller] = [(); 3].map(|()| lab.ports.take_local());
@@ -218,6 +222,7 @@ impl Replay {
             justified_doubts: Vec::new(),
             image: None,
             is_rolling_back: false,
+            strangers: Default::default(),
             tally: Tally::default(),
         }
     }
@@ -233,6 +238,11 @@ impl Replay {
         }
         self.lab.await_brokers();
         self.start_producer();
+    }
+
+    pub(super) fn watch(&mut self, strangers: Vec<Stranger>) {
+        let before = rights(&strangers);
+        self.strangers = (strangers, before);
     }
 
     fn secure_zookeeper(&mut self) {
@@ -583,8 +593,10 @@ impl Replay {
         self.assert_in_sync();
     }
 
-    /// The referee for every answer that says "healthy".
+    /// The referees for every answer that says "healthy".
     fn assert_in_sync(&self) {
+        let (strangers, before) = &self.strangers;
+        assert_eq!(rights(strangers).difference(before).next(), None);
         for partition in self.lab.partitions(TOPIC) {
             let is_whole = partition.leader_id.0 >= 0 && partition.isr_nodes.len() == partition.replica_nodes.len();
             assert!(is_whole, "{partition:?}");
