@@ -677,7 +677,10 @@ impl Drop for Lab {
         }
         let mut complaints = logs.iter().flat_map(|log| logging::complaints(log));
         if let Some(entry) = complaints.find(|it| it.contains("clientId=kraft-check,")) {
-            panic!("kraft-check has caused this entry in {}: {entry}", self.folder.display());
+            panic!(
+                "kraft-check has caused this entry in {}: {entry}",
+                self.folder.display()
+            );
         }
         if let Err(error) = fs::remove_dir_all(&self.folder) {
             eprintln!("{} stays: {error}", self.folder.display());

@@ -46,17 +46,37 @@ impl Doors {
             certificates.trust(Form::Pem).display(),
         );
         lab.append(1, &file);
-        let stranger = |name, address, keys, login| Stranger { name, address, keys, login };
+        let stranger = |name, address, keys, login| Stranger {
+            name,
+            address,
+            keys,
+            login,
+        };
         let strangers = vec![
             stranger("anybody", open, None, None),
             stranger("guest", with_login, None, Some(("guest", PASSWORD))),
-            stranger("foreigner", with_certificate, Some(foreign_keys(lab.folder(), "probe")), None),
+            stranger(
+                "foreigner",
+                with_certificate,
+                Some(foreign_keys(lab.folder(), "probe")),
+                None,
+            ),
         ];
         let client = Client::of("SASL_PLAINTEXT").login("PLAIN", "node", PASSWORD);
         let client = client.write_file(lab.folder(), "client");
-        let flags = format!("-b {with_login} --command-config {} --expect-brokers 1", client.display());
+        let flags = format!(
+            "-b {with_login} --command-config {} --expect-brokers 1",
+            client.display()
+        );
         lab.boot();
-        let doors = Self { lab, certificates, strangers, with_login, with_certificate, flags };
+        let doors = Self {
+            lab,
+            certificates,
+            strangers,
+            with_login,
+            with_certificate,
+            flags,
+        };
         doors.until("health", 0);
         doors
     }
@@ -68,7 +88,10 @@ impl Doors {
     fn ask_with(&self, gate: &str, id: i32, text: &str) -> Value {
         let draft = self.lab.folder().join("draft.properties");
         fs::write(&draft, text).expect("a file");
-        let question = format!("gate {gate} {id} --server-properties {} --wait --timeout 40s", draft.display());
+        let question = format!(
+            "gate {gate} {id} --server-properties {} --wait --timeout 40s",
+            draft.display()
+        );
         self.lab.ask(&format!("{question} {}", self.flags))
     }
 
@@ -83,14 +106,15 @@ impl Doors {
             if answer["exit_code"] == 0 {
                 return self.restart(id, &text);
             }
-            let mut actions = answer["actions"].as_array().into_iter().flatten();
+            let mut actions = answer["next_actions"].as_array().into_iter().flatten();
             let config = actions.find_map(|it| it.get("config").filter(|it| !it.is_null()));
-            text = edited(&text, config.unwrap_or_else(|| panic!("{answer:#}")));
-            let filled = text.lines().map(|line| match line.split_once(".sasl.jaas.config=") {
-                Some((prefix, login)) if login.contains('<') => format!("{prefix}.sasl.jaas.config={PLAIN}\n"),
-                _ => format!("{line}\n"),
-            });
-            text = filled.collect();
+            let mut config = config.unwrap_or_else(|| panic!("{answer:#}")).clone();
+            for (name, value) in config["set"].as_object_mut().expect("an object") {
+                if name.ends_with(".sasl.jaas.config") && value.as_str().is_none_or(|it| it.contains('<')) {
+                    *value = PLAIN.into();
+                }
+            }
+            text = edited(&text, &config) + "\n";
         }
         panic!("the gate never opens for:\n{text}");
     }
@@ -98,10 +122,6 @@ impl Doors {
     fn restart(&mut self, id: i32, text: &str) {
         self.lab.stop(&[id]);
         fs::write(self.lab.file(id), text).expect("a file");
-        if self.lab.has_empty_disk(id) {
-            let cluster = self.until("health", 0)["cluster_id"].as_str().expect("an id").to_owned();
-            self.lab.format(&cluster, &[(id, Vec::new())]);
-        }
         self.lab.start(id);
     }
 
@@ -112,13 +132,16 @@ impl Doors {
             "process.roles=controller\nnode.id={CONTROLLER}\nlog.dirs={}\nlisteners=CONTROLLER://{address}\n\
              controller.quorum.voters={CONTROLLER}@{address}\ncontroller.listener.names=CONTROLLER\n\
              listener.security.protocol.map=CONTROLLER:PLAINTEXT,INTERNAL:SASL_PLAINTEXT\n\
-             inter.broker.listener.name=INTERNAL\nsasl.mechanism.inter.broker.protocol=PLAIN\n\
+             inter.broker.listener.name=INTERNAL\nsasl.mechanism.inter.broker.protocol=PLAIN\nsasl.enabled.mechanisms=PLAIN\n\
              listener.name.internal.plain.sasl.jaas.config={PLAIN}\nauto.leader.rebalance.enable=false\n\
              zookeeper.connect={}\n{FLAG}=true\nauthorizer.class.name={STANDARD_AUTHORIZER}\n{lines}\n",
             self.lab.data(CONTROLLER).display(),
             self.lab.zookeeper().server,
         );
         self.lab.add_host(CONTROLLER, None, Some(address), &file);
+        let health = self.until("health", 0);
+        let cluster = health["cluster"]["id"].as_str().expect("an id");
+        self.lab.format(cluster, &[(CONTROLLER, Vec::new())]);
         self.flags = format!("{} -C {CONTROLLER}@{address}", self.flags);
         file
     }
@@ -138,8 +161,18 @@ fn advice_for_a_controller_without_a_login_opens_no_door() {
     let read = |ending| fs::read_to_string(doors.certificates.alone("probe").with_extension(ending)).expect("PEM");
     fs::write(keys.as_ref().expect("a path"), read("key") + &read("crt")).expect("a file");
     let owners = [
-        Stranger { name: "node", address: doors.with_login, keys: None, login: Some(("node", PASSWORD)) },
-        Stranger { name: "probe", address: doors.with_certificate, keys, login: None },
+        Stranger {
+            name: "node",
+            address: doors.with_login,
+            keys: None,
+            login: Some(("node", PASSWORD)),
+        },
+        Stranger {
+            name: "probe",
+            address: doors.with_certificate,
+            keys,
+            login: None,
+        },
     ];
     assert_eq!(rights(&owners).len(), 6);
     doors.assert_no_rights();
@@ -182,7 +215,8 @@ fn restart_that_admits_a_stranger_is_refused() {
 #[ignore = "a further cluster, so only the release tier runs it"]
 fn questions_leave_nothing_in_the_logs() {
     let mut doors = Doors::start("inter.broker.protocol.version=3.6\nallow.everyone.if.no.acl.found=true\n");
-    let file = doors.add_controller("super.users=User:node;User:ANONYMOUS\ninter.broker.protocol.version=3.6");
+    let file =
+        doors.add_controller("super.users=User:node;User:CN=probe;User:ANONYMOUS\ninter.broker.protocol.version=3.6");
     doors.restart(CONTROLLER, &file);
     let lines = format!(
         "{FLAG}=true\ncontroller.listener.names=CONTROLLER\ncontroller.quorum.voters={CONTROLLER}@{}\n\
@@ -203,9 +237,15 @@ fn questions_leave_nothing_in_the_logs() {
 
     let logs = || doors.lab.ids().into_iter().map(|id| doors.lab.log_text(id));
     let lengths: Vec<usize> = logs().map(|log| log.len()).collect();
-    let with_file = format!("gate brokers-migrated 1 --server-properties {}", doors.lab.file(1).display());
+    let with_file = format!(
+        "gate brokers-migrated 1 --server-properties {}",
+        doors.lab.file(1).display()
+    );
     let gates = ["gate restart 3001", "gate rollback", "gate finalized", &with_file];
-    for question in ["status", "health", "plan", "doctor", "stage brokers-in-migration"].iter().chain(&gates) {
+    for question in ["status", "health", "plan", "doctor", "stage brokers-in-migration"]
+        .iter()
+        .chain(&gates)
+    {
         doors.lab.ask(&format!("{question} {}", doors.flags));
     }
     for (log, length) in logs().zip(lengths) {

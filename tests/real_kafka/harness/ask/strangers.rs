@@ -44,9 +44,17 @@ pub(crate) fn rights(strangers: &[Stranger]) -> BTreeSet<String> {
 impl Stranger {
     fn attempts(&self, stream: &mut (impl Read + Write)) -> io::Result<Vec<&'static str>> {
         if let Some((user, password)) = self.login {
-            ask_on(stream, 1, &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()))?;
+            ask_on(
+                stream,
+                1,
+                &SaslHandshakeRequest::default().with_mechanism("PLAIN".into()),
+            )?;
             let token = format!("\0{user}\0{password}");
-            ask_on(stream, 1, &SaslAuthenticateRequest::default().with_auth_bytes(token.into()))?;
+            ask_on(
+                stream,
+                1,
+                &SaslAuthenticateRequest::default().with_auth_bytes(token.into()),
+            )?;
         }
         let name = TopicName(StrBytes::from_static_str(ABSENT));
         let topic = FetchTopic::default()
@@ -75,7 +83,10 @@ impl Tls {
         client.args(["20", "openssl", "s_client", "-quiet", "-no_ign_eof", "-nocommands"]);
         client.args(["-cipher", "DEFAULT@SECLEVEL=0", "-connect", &address.to_string()]);
         client.arg("-cert").arg(keys).arg("-key").arg(keys);
-        client.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+        client
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null());
         Self(client.spawn().expect("openssl starts"))
     }
 }
