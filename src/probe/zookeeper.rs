@@ -33,7 +33,7 @@ use crate::probe::snapshot::{
     NodeKind, Reassignment, Response, Role, StateEpoch, Znodes,
 };
 use crate::probe::zookeeper::node_hosts::NodeHosts;
-use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Session, Stored, Znode, malformed};
+use crate::probe::zookeeper::session::{Session, Stored, ZNODES_AT_ONCE, Znode, malformed};
 use crate::probe::{ContentPlan, Nodes, Plan, Stopwatch, has_leader};
 
 /// How long one server may be silent before the others get a session, too. Each session is a write for the ensemble.
@@ -260,18 +260,36 @@ pub(crate) async fn content(
     target: &Target,
     plan: ContentPlan,
 ) -> Result<ZookeeperContent, Error> {
-    let mut session = match Box::pin(open_as_node(context, server, target)).await {
-        Some(session) => session,
-        None => {
-            open_first(context, server, connect(context, server, target).await?, target)
-                .await?
-                .0
+    let opening = async {
+        match Box::pin(open_as_node(context, server, target)).await {
+            Some(session) => Ok(session),
+            None => open_again(context, server, target).await,
         }
     };
+    let mut session = for_many_znodes(opening, context, server, target).await?;
     let stored = content::read(&mut session, &target.address.chroot, context.limits, plan).await?;
     // If closing fails, the session expires.
     let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
     Ok(stored)
+}
+
+async fn open_again(context: &ProbeContext, server: &Endpoint, target: &Target) -> Result<Session, Error> {
+    let stream = connect(context, server, target).await?;
+    Ok(open_first(context, server, stream, target).await?.0)
+}
+
+/// Asks for the release of the server while the session opens, so that it costs no round trip.
+async fn for_many_znodes(
+    opening: impl Future<Output = Result<Session, Error>>,
+    context: &ProbeContext,
+    server: &Endpoint,
+    target: &Target,
+) -> Result<Session, Error> {
+    let release = ensemble::has_multi_read(context, server, target);
+    let (session, has_multi_read) = tokio::join!(Box::pin(opening), Box::pin(release));
+    let mut session = session?;
+    session.has_multi_read = has_multi_read;
+    Ok(session)
 }
 
 /// A session that may read the users. `None` unless this host has the login of a node of the cluster in this ZooKeeper.
@@ -307,8 +325,7 @@ pub(crate) async fn topic_znodes(
     topics: &[IdentifiedTopic],
     is_wanted: impl Fn(&IdentifiedTopic, Option<&str>) -> bool,
 ) -> Result<BTreeMap<Arc<str>, TopicZnode>, Error> {
-    let stream = connect(context, server, target).await?;
-    let (mut session, _) = open_first(context, server, stream, target).await?;
+    let mut session = for_many_znodes(open_again(context, server, target), context, server, target).await?;
     let znodes = content::topic_znodes(&mut session, &target.address.chroot, context.limits, topics, is_wanted).await?;
     // If closing fails, the session expires.
     let _ = timeout_at(context.limits.request_deadline(), session.close()).await;
@@ -350,8 +367,8 @@ pub(crate) async fn controller_epochs(
     })
 }
 
-/// Whether `/zookeeper/config` exists, which is outside the chroot. The command `srvr` would name the release, but many
-/// servers don't allow it.
+/// Whether `/zookeeper/config` exists, which is outside the chroot. The command `srvr` would name the release, but a
+/// server can refuse it.
 pub(crate) async fn has_config(context: &ProbeContext, server: &Endpoint, target: &Target) -> Result<bool, Error> {
     let mut root = target.clone();
     root.address.chroot.clear();
@@ -565,7 +582,7 @@ async fn finish(
         .iter()
         .map(|path| format!("{}{path}", target.address.chroot))
         .collect();
-    let mut batches = paths.chunks(REQUESTS_AT_ONCE);
+    let mut batches = paths.chunks(ZNODES_AT_ONCE);
     let mut data = Vec::new();
     let last = batches.next_back().unwrap_or_default();
     for paths in batches {
@@ -604,8 +621,7 @@ async fn open_first(
 }
 
 async fn within_limit<T>(context: &ProbeContext, requests: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-    let result = timeout_at(context.limits.request_deadline(), Box::pin(requests)).await;
-    result.map_err(|_| Error::new(ErrorKind::TimedOut, context.limits.timeout_reason("answer")))?
+    context.limits.unless_silent(Box::pin(requests)).await?
 }
 
 /// Opens a session and reads the first znode alone, because ZooKeeper closes the connection after it has asked for a

@@ -3,7 +3,7 @@
 use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
+use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader, BufWriter};
 
 use crate::kafka::protocol::REQUEST_LIMIT;
 use crate::kafka::stream::Stream;
@@ -15,6 +15,7 @@ use crate::simulator::types::MigrationState;
 // From `ZooDefs.OpCode` and `KeeperException.Code`.
 const GET_DATA: i32 = 4;
 const GET_CHILDREN: i32 = 8;
+const MULTI_READ: i32 = 22;
 const UNIMPLEMENTED: i32 = -6;
 const NO_NODE: i32 = -101;
 const BROKER_IDS: &str = "/brokers/ids";
@@ -22,6 +23,12 @@ const BROKER_IDS: &str = "/brokers/ids";
 /// `reply` returns the response to an operation on a path, or an error code.
 pub(crate) async fn serve<S: Stream>(stream: S, reply: impl Fn(i32, &str) -> Result<BytesMut, i32>) -> io::Result<()> {
     let mut stream = BufReader::new(BufWriter::new(stream));
+    if stream.fill_buf().await?.starts_with(b"srvr") {
+        stream
+            .write_all(b"Zookeeper version: 3.8.4-simulated\nMode: standalone\n")
+            .await?;
+        return stream.shutdown().await;
+    }
     let mut request = receive(&mut stream).await?;
     let session_timeout = request.split_off(request.len().min(12)).try_get_i32()?;
     let mut response = BytesMut::new();
@@ -36,10 +43,11 @@ pub(crate) async fn serve<S: Stream>(stream: S, reply: impl Fn(i32, &str) -> Res
         let mut request = receive(&mut stream).await?;
         let request_id = request.try_get_i32()?;
         let operation = request.try_get_i32()?;
-        let length = usize::try_from(request.try_get_i32().unwrap_or(0))
-            .unwrap_or(0)
-            .min(request.len());
-        let body = reply(operation, &String::from_utf8_lossy(&request.split_to(length)));
+        let body = if operation == MULTI_READ {
+            Ok(multi_read(request, &reply))
+        } else {
+            reply(operation, &path(&mut request))
+        };
         let mut response = BytesMut::new();
         response.put_i32(request_id);
         response.put_i64(1); // Transaction
@@ -47,6 +55,33 @@ pub(crate) async fn serve<S: Stream>(stream: S, reply: impl Fn(i32, &str) -> Res
         response.put(body.unwrap_or_default());
         send(&mut stream, &response).await?;
     }
+}
+
+/// Takes a path and the flag for a watch.
+fn path(request: &mut Bytes) -> String {
+    let length = usize::try_from(request.try_get_i32().unwrap_or(0)).unwrap_or(0);
+    let path = request.split_to(length.min(request.len()));
+    let _watch = request.try_get_u8();
+    String::from_utf8_lossy(&path).into_owned()
+}
+
+/// Each operation and each result has a header: the operation, whether it is the end, and an error code.
+fn multi_read(mut request: Bytes, reply: impl Fn(i32, &str) -> Result<BytesMut, i32>) -> BytesMut {
+    let mut results = BytesMut::new();
+    while let (Ok(operation), Ok(0), Ok(_)) = (request.try_get_i32(), request.try_get_u8(), request.try_get_i32()) {
+        let (operation, code, body) = match reply(operation, &path(&mut request)) {
+            Ok(body) => (operation, 0, body),
+            Err(code) => (-1, code, BytesMut::from(&code.to_be_bytes()[..])),
+        };
+        results.put_i32(operation);
+        results.put_u8(0);
+        results.put_i32(code);
+        results.put(body);
+    }
+    results.put_i32(-1);
+    results.put_u8(1);
+    results.put_i32(-1);
+    results
 }
 
 /// The znode of the first topic, as CMAK writes it. `None` for any other path, and without that fault.

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use tokio::time::timeout_at;
 
 use crate::kafka::connection::Limits;
 use crate::kafka::content::{DEFAULT_ENTITY, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, replicas_checksum};
@@ -18,10 +17,10 @@ use crate::probe::snapshot::content::{
 };
 use crate::probe::snapshot::topic_ids::TopicZnode;
 use crate::probe::snapshot::{Error, ErrorKind, NodeId};
-use crate::probe::zookeeper::session::{Operation, REQUESTS_AT_ONCE, Session, Stored, Znode, malformed};
+use crate::probe::zookeeper::session::{Operation, Session, Stored, Znode, malformed};
 
-/// The limit for one response, in bytes. The names of 100,000 topics need 4 MB.
-const RESPONSE_MAX: usize = 16 * 1024 * 1024;
+/// The limit for one response, in bytes. It can have 50 znodes, of up to 1 MiB each.
+const RESPONSE_MAX: usize = 64 * 1024 * 1024;
 /// The memory that a name needs in addition to its bytes.
 const NAME_BYTES: usize = 48;
 /// The memory of a parsed assignment, for each character of its JSON.
@@ -373,7 +372,7 @@ impl ContentReader<'_> {
         .await
     }
 
-    /// A znode that requires a login marks `kinds` as denied. Only one response is in memory at a time.
+    /// A znode that requires a login marks `kinds` as denied.
     async fn request_each<T>(
         &mut self,
         operation: Operation,
@@ -388,22 +387,15 @@ impl ContentReader<'_> {
             limits,
             found,
         } = self;
-        for names in names.chunks(REQUESTS_AT_ONCE) {
-            let paths: Vec<String> = names.iter().map(|name| format!("{chroot}{}", path(name))).collect();
-            let batch = async {
-                let ids = session.request_all(operation, &paths).await?;
-                for ((id, path), name) in ids.zip(&paths).zip(names) {
-                    match session.znode(id, path).await? {
-                        Znode::Denied => found.denied.extend(kinds),
-                        znode => handle(found, name, znode)?,
-                    }
-                }
-                Ok::<(), Error>(())
-            };
-            let result = timeout_at(limits.request_deadline(), batch).await;
-            result.map_err(|_| Error::new(ErrorKind::TimedOut, limits.timeout_reason("answer")))??;
-        }
-        Ok(())
+        let path = |name: &T| format!("{chroot}{}", path(name));
+        let handle = |name: &T, znode| match znode {
+            Znode::Denied => {
+                found.denied.extend(kinds);
+                Ok(())
+            }
+            znode => handle(found, name, znode),
+        };
+        session.read_each(*limits, operation, names, path, handle).await
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finds the servers of a ZooKeeper ensemble that don't work.
+//! Finds the servers of a ZooKeeper ensemble that don't work, and the release of a server.
 //!
 //! Each server gets the command `srvr`, which needs no session. That takes fewer round trips than the znodes, which are
 //! read at the same time, so a healthy ensemble doesn't delay the probe.
@@ -44,6 +44,27 @@ pub(super) async fn failing_servers(context: &Arc<ProbeContext>, target: &Target
     let mut failing: Vec<(Endpoint, Error)> = attempts.join_all().await.into_iter().flatten().collect();
     failing.sort_by(|(one, _), (other, _)| one.cmp(other));
     failing
+}
+
+/// Whether the server has ZooKeeper 3.6 or newer. Its reply begins like `Zookeeper version: 3.8.4-…`.
+pub(super) async fn has_multi_read(context: &ProbeContext, server: &Endpoint, target: &Target) -> bool {
+    let release = async {
+        let reply = ask(connect(context, server, target).await.ok()?).await.ok()?;
+        let mut numbers = str::from_utf8(&reply)
+            .ok()?
+            .strip_prefix("Zookeeper version: ")?
+            .split('.');
+        Some((
+            numbers.next()?.parse::<u32>().ok()?,
+            numbers.next()?.parse::<u32>().ok()?,
+        ))
+    };
+    let release = timeout_at(
+        context.limits.request_deadline().min(Instant::now() + PATIENCE),
+        release,
+    )
+    .await;
+    release.is_ok_and(|release| release >= Some((3, 6)))
 }
 
 async fn try_server(context: &ProbeContext, server: &Endpoint, target: &Target) -> Result<(), Error> {

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use crate::kafka::security::Security;
 use crate::kafka::server_properties::settings::Listener;
 use crate::probe::snapshot::{Endpoint, Error, NodeId};
-use crate::probe::zookeeper::session::{REQUESTS_AT_ONCE, Znode};
+use crate::probe::zookeeper::session::{ZNODES_AT_ONCE, Znode};
 
 #[derive(Deserialize)]
 struct Listeners {
@@ -26,7 +26,7 @@ pub(super) fn others(children: Znode, known: &[NodeId]) -> Result<BTreeMap<NodeI
         .filter_map(|name| name.parse().ok());
     Ok(ids
         .filter(|id| !known.contains(id))
-        .take(REQUESTS_AT_ONCE)
+        .take(ZNODES_AT_ONCE)
         .map(|id| (id, format!("/brokers/ids/{id}")))
         .collect())
 }

@@ -1,11 +1,14 @@
 //! A read-only ZooKeeper session.
 
+use std::collections::VecDeque;
+use std::future::pending;
 use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 
+use crate::kafka::connection::Limits;
 use crate::kafka::io_errors::from_io_error;
 use crate::kafka::response::Timestamp;
 use crate::kafka::security::SaslExchange;
@@ -16,15 +19,19 @@ use crate::kafka::{Error, ErrorKind};
 const SESSION_TIMEOUT_MS: i32 = 6_000;
 /// The limit for one response, in bytes. The znodes of the migration have about 100.
 const RESPONSE_MAX: usize = 64 * 1024;
-/// This is far below ZooKeeper's `globalOutstandingLimit`. One request after the other would take seconds for a large,
-/// distant cluster.
-pub(crate) const REQUESTS_AT_ONCE: usize = 50;
+/// The requests that are in flight at most. ZooKeeper slows all its clients down at 1,000 (`globalOutstandingLimit`).
+const IN_FLIGHT: usize = 200;
+/// The znodes in one `multiRead`, and how many of those requests are in flight at most.
+pub(crate) const ZNODES_AT_ONCE: usize = 50;
+const BATCHES_IN_FLIGHT: usize = 40;
 /// The limit for the children of a znode. Even the largest clusters have fewer topics.
 const CHILDREN_MAX: usize = 1_000_000;
 
 // From `ZooDefs.OpCode` and `KeeperException.Code`.
+const MULTI_READ: i32 = 22;
 const SASL: i32 = 102;
 const CLOSE_SESSION: i32 = -11;
+const NO_OPERATION: i32 = -1;
 const OK: i32 = 0;
 const NO_NODE: i32 = -101;
 const NO_AUTH: i32 = -102;
@@ -53,6 +60,37 @@ pub(crate) enum Znode {
 }
 
 impl Znode {
+    fn new(code: i32, body: Bytes, path: &str) -> Result<Self, Error> {
+        match code {
+            OK => Ok(Self::Found(body)),
+            NO_NODE => Ok(Self::Missing),
+            NO_AUTH => Ok(Self::Denied),
+            LOGIN_REQUIRED => Err(Error::new(ErrorKind::Denied, "ZooKeeper requires a login")),
+            code => Err(Error::new(
+                ErrorKind::ErrorCode,
+                format!("reading {path} failed with error {code}"),
+            )),
+        }
+    }
+
+    /// Takes the next result out of the response to a `multiRead` (`MultiResponse.java`).
+    fn next_of(results: &mut Bytes, operation: Operation, path: &str) -> Result<Self, Error> {
+        const STAT_BYTES: usize = 68;
+        let kind = number(results)?;
+        let _is_last_and_code = bytes(results, 5)?;
+        if kind == NO_OPERATION {
+            let code = Some(number(results)?).filter(|code| *code != OK);
+            return Self::new(code.ok_or_else(malformed)?, Bytes::new(), path);
+        }
+        let whole = results.clone();
+        match operation {
+            _ if kind != operation as i32 => return Err(malformed()),
+            Operation::Data => drop((buffer(results)?, bytes(results, STAT_BYTES)?)),
+            Operation::Children => (0..number(results)?).try_for_each(|_| buffer(results).map(drop))?,
+        }
+        Ok(Self::Found(whole.slice(..whole.len() - results.len())))
+    }
+
     /// Decodes the response to [`Operation::Data`].
     pub(crate) fn stored(self) -> Result<Option<Stored>, Error> {
         if let Self::Found(body) = self {
@@ -124,17 +162,23 @@ fn time(body: &mut Bytes) -> Result<Option<Timestamp>, Error> {
 
 pub(crate) struct Session {
     stream: BufReader<Box<dyn Stream>>,
+    /// Requests that are written while the next response is awaited.
+    queued: BytesMut,
     request_id: i32,
     /// The limit for one response, in bytes.
     pub(crate) response_max: usize,
+    /// ZooKeeper 3.6 has added `multiRead`. An older server logs a warning, and closes the connection.
+    pub(crate) has_multi_read: bool,
 }
 
 impl Session {
     pub(crate) async fn open(stream: Box<dyn Stream>) -> Result<Self, Error> {
         let mut session = Self {
             stream: BufReader::new(stream),
+            queued: BytesMut::new(),
             request_id: 0,
             response_max: RESPONSE_MAX,
+            has_multi_read: false,
         };
         let mut request = BytesMut::new();
         request.put_i32(0); // Protocol version
@@ -144,7 +188,7 @@ impl Session {
         request.put_i32(16);
         request.put_bytes(0, 16); // Password
         request.put_u8(0); // Not read-only: a server without a majority can have old data.
-        session.send(&request).await?;
+        put_frame(&mut session.queued, &request);
         let mut response = session.receive().await?;
         let _ = number(&mut response)?;
         let timeout = number(&mut response)?;
@@ -158,8 +202,7 @@ impl Session {
         let incomplete = |_| Error::new(ErrorKind::ZookeeperLogin, "ZooKeeper doesn't complete the login");
         let mut message = exchange.first();
         loop {
-            let request = self.request(SASL, &message);
-            self.send(&request).await?;
+            self.queue(SASL, |request| put_frame(request, &message));
             let (code, mut response) = self.response(self.request_id).await?;
             if code != OK {
                 return Err(Error::new(ErrorKind::Denied, "ZooKeeper rejects the login"));
@@ -171,9 +214,9 @@ impl Session {
         }
     }
 
-    /// Sends all requests before it reads a response. An item is `None` if there is no such znode.
+    /// Takes one round trip. An item is `None` if there is no such znode.
     pub(crate) async fn get(&mut self, paths: &[String]) -> Result<Vec<Option<Stored>>, Error> {
-        let ids = self.request_all(Operation::Data, paths).await?;
+        let ids = self.queue_each(Operation::Data, paths);
         self.stored(ids, paths).await
     }
 
@@ -183,22 +226,60 @@ impl Session {
         parent: Option<String>,
         paths: &[String],
     ) -> Result<(Znode, Vec<Option<Stored>>), Error> {
-        let listing = self.request_all(Operation::Children, parent.as_slice()).await?;
-        let ids = self.request_all(Operation::Data, paths).await?;
-        let mut request = BytesMut::new();
-        request.put_i32(self.request_id + 1);
-        request.put_i32(CLOSE_SESSION);
-        let closing = self.send(&request).await;
+        let listing = self.queue_each(Operation::Children, parent.as_slice());
+        let ids = self.queue_each(Operation::Data, paths);
+        self.queue(CLOSE_SESSION, |_| ());
         let children = match parent {
             Some(path) => self.znode(listing.start, &path).await?,
             None => Znode::Missing,
         };
         let data = self.stored(ids, paths).await?;
         // ZooKeeper closes the connection after its response. If anything fails, the session expires.
-        if closing.is_ok() {
-            let _ = self.receive().await;
-        }
+        let _ = self.receive().await;
         Ok((children, data))
+    }
+
+    pub(crate) async fn close(self) {
+        let _ = self.get_and_close(None, &[]).await;
+    }
+
+    /// Reads many znodes in a stream. Only one response is in memory at a time.
+    pub(crate) async fn read_each<T>(
+        &mut self,
+        limits: Limits,
+        operation: Operation,
+        names: &[T],
+        path: impl Fn(&T) -> String,
+        mut handle: impl FnMut(&T, Znode) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let (size, in_flight_max) = if self.has_multi_read {
+            (ZNODES_AT_ONCE, BATCHES_IN_FLIGHT)
+        } else {
+            (1, IN_FLIGHT)
+        };
+        let mut unsent = names.chunks(size);
+        let mut in_flight = VecDeque::new();
+        loop {
+            // Several requests share one write.
+            let room = in_flight_max - in_flight.len();
+            for names in unsent.by_ref().take(if room * 10 >= in_flight_max { room } else { 0 }) {
+                let paths: Vec<String> = names.iter().map(&path).collect();
+                self.queue_batch(operation, &paths);
+                in_flight.push_back((self.request_id, names, paths));
+            }
+            let Some((id, names, paths)) = in_flight.pop_front() else {
+                return Ok(());
+            };
+            let (code, mut body) = limits.unless_silent(self.response(id)).await??;
+            for (name, path) in names.iter().zip(&paths) {
+                let znode = if self.has_multi_read && code == OK {
+                    Znode::next_of(&mut body, operation, path)
+                } else {
+                    Znode::new(code, body.clone(), path)
+                };
+                handle(name, znode?)?;
+            }
+        }
     }
 
     async fn stored(&mut self, ids: Range<i32>, paths: &[String]) -> Result<Vec<Option<Stored>>, Error> {
@@ -215,48 +296,55 @@ impl Session {
         Ok(data)
     }
 
-    /// Returns the ids of the requests, for [`Session::znode`].
-    pub(crate) async fn request_all(&mut self, operation: Operation, paths: &[String]) -> Result<Range<i32>, Error> {
-        const NO_WATCH: u8 = 0;
-        let first = self.request_id + 1;
-        let mut frames = BytesMut::new();
-        for path in paths {
-            let mut request = self.request(operation as i32, path.as_bytes());
-            request.put_u8(NO_WATCH);
-            put_frame(&mut frames, &request);
-        }
-        self.write(&frames).await?;
-        Ok(first..self.request_id + 1)
+    async fn znode(&mut self, request_id: i32, path: &str) -> Result<Znode, Error> {
+        let (code, body) = self.response(request_id).await?;
+        Znode::new(code, body, path)
     }
 
-    pub(crate) async fn znode(&mut self, request_id: i32, path: &str) -> Result<Znode, Error> {
-        match self.response(request_id).await? {
-            (OK, body) => Ok(Znode::Found(body)),
-            (NO_NODE, _) => Ok(Znode::Missing),
-            (NO_AUTH, _) => Ok(Znode::Denied),
-            (LOGIN_REQUIRED, _) => Err(Error::new(ErrorKind::Denied, "ZooKeeper requires a login")),
-            (code, _) => Err(Error::new(
-                ErrorKind::ErrorCode,
-                format!("reading {path} failed with error {code}"),
-            )),
-        }
-    }
-
-    /// Encodes a request with the next id.
-    fn request(&mut self, operation: i32, data: &[u8]) -> BytesMut {
+    /// Queues a request with the next id.
+    fn queue(&mut self, operation: i32, put_body: impl FnOnce(&mut BytesMut)) {
         let mut request = BytesMut::new();
         self.request_id += 1;
         request.put_i32(self.request_id);
         request.put_i32(operation);
-        put_frame(&mut request, data);
-        request
+        put_body(&mut request);
+        put_frame(&mut self.queued, &request);
+    }
+
+    /// Returns the ids of the requests.
+    fn queue_each(&mut self, operation: Operation, paths: &[String]) -> Range<i32> {
+        let first = self.request_id + 1;
+        for path in paths {
+            self.queue(operation as i32, |request| put_path(request, path));
+        }
+        first..self.request_id + 1
+    }
+
+    /// Queues one request. Without `multiRead`, there must be only one path.
+    fn queue_batch(&mut self, operation: Operation, paths: &[String]) {
+        if !self.has_multi_read {
+            self.queue_each(operation, paths);
+            return;
+        }
+        let put_header = |request: &mut BytesMut, operation: i32| {
+            request.put_i32(operation);
+            request.put_u8(u8::from(operation == NO_OPERATION)); // The end
+            request.put_i32(-1); // No error code
+        };
+        self.queue(MULTI_READ, |request| {
+            for path in paths {
+                put_header(request, operation as i32);
+                put_path(request, path);
+            }
+            put_header(request, NO_OPERATION);
+        });
     }
 
     /// Returns the error code, and what follows it.
     async fn response(&mut self, expected_id: i32) -> Result<(i32, Bytes), Error> {
         let mut response = self.receive().await?;
         let request_id = number(&mut response)?;
-        response.try_get_i64().map_err(|_| malformed())?; // Transaction
+        let _transaction = long(&mut response)?;
         if request_id == expected_id {
             Ok((number(&mut response)?, response))
         } else {
@@ -264,36 +352,36 @@ impl Session {
         }
     }
 
-    pub(crate) async fn close(self) {
-        let _ = self.get_and_close(None, &[]).await;
-    }
-
-    async fn send(&mut self, request: &[u8]) -> Result<(), Error> {
-        let mut frame = BytesMut::with_capacity(4 + request.len());
-        put_frame(&mut frame, request);
-        self.write(&frame).await
-    }
-
-    async fn write(&mut self, frames: &[u8]) -> Result<(), Error> {
-        self.stream
-            .write_all(frames)
-            .await
-            .map_err(|error| from_io_error(&error))?;
-        self.stream.flush().await.map_err(|error| from_io_error(&error))
-    }
-
+    /// Writes and reads at the same time, because a server can stop reading until we take its responses. If the write
+    /// fails, the read fails too, but only after the responses that have arrived.
     async fn receive(&mut self) -> Result<Bytes, Error> {
-        let length = self.stream.read_u32().await.map_err(|error| from_io_error(&error))? as usize;
-        if length > self.response_max {
-            return Err(malformed());
+        let (mut reader, mut writer) = tokio::io::split(&mut self.stream);
+        let write = async {
+            if writer.write_all_buf(&mut self.queued).await.is_ok() {
+                let _ = writer.flush().await;
+            }
+            pending().await
+        };
+        let read = async {
+            let length = reader.read_u32().await.map_err(|error| from_io_error(&error))? as usize;
+            if length > self.response_max {
+                return Err(malformed());
+            }
+            let mut response = BytesMut::zeroed(length);
+            let result = reader.read_exact(&mut response).await;
+            result.map(|_| response.freeze()).map_err(|error| from_io_error(&error))
+        };
+        tokio::select! {
+            biased;
+            never = write => never,
+            response = read => response,
         }
-        let mut response = BytesMut::zeroed(length);
-        self.stream
-            .read_exact(&mut response)
-            .await
-            .map_err(|error| from_io_error(&error))?;
-        Ok(response.freeze())
     }
+}
+
+fn put_path(request: &mut BytesMut, path: &str) {
+    put_frame(request, path.as_bytes());
+    request.put_u8(0); // No watch
 }
 
 fn number(response: &mut Bytes) -> Result<i32, Error> {
@@ -303,6 +391,10 @@ fn number(response: &mut Bytes) -> Result<i32, Error> {
 /// Reads a length and the bytes that follow. The length −1 means no data.
 fn buffer(response: &mut Bytes) -> Result<Bytes, Error> {
     let length = usize::try_from(number(response)?).unwrap_or(0);
+    bytes(response, length)
+}
+
+fn bytes(response: &mut Bytes, length: usize) -> Result<Bytes, Error> {
     if length > response.len() {
         Err(malformed())
     } else {
