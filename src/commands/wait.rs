@@ -40,6 +40,7 @@ pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Liste
     let mut waiting = config::waiting(&args.probe, goal.depth(), &args.flags.waiting, settings)?;
     goal.declare(&mut waiting.live.expected);
     waiting.live.expected.former_processes = former_processes;
+    waiting.live.expected.waits = true;
     if args.flags.no_hooks {
         waiting.hooks.clear();
     }
@@ -267,7 +268,10 @@ impl Waiter {
         } = &self.waiting;
         let previous = self.last.as_ref().map(|(_, snapshot)| snapshot);
         let judge_with = async |plan: &Plan, purpose| {
-            let deadline = self.began + rules.timeout.min(self.began.elapsed() + *timeout);
+            // A long read continues, because the next probe would only start it again.
+            let is_long = purpose == Purpose::Answer && (self.goal.is_gate() || plan.content != ContentPlan::Never);
+            let limit = if is_long { rules.timeout } else { *timeout };
+            let deadline = self.began + rules.timeout.min(self.began.elapsed() + limit);
             let snapshot =
                 snapshot_for(&self.goal, network, plan, expected.clone(), deadline, purpose, previous).await?;
             Ok::<_, CliError>((self.goal.judge(&snapshot)?, snapshot))

@@ -81,10 +81,13 @@ impl CheckResult {
         self.error.as_ref().map(|error| error.kind)
     }
 
-    /// Whether the value is only unknown because `--zookeeper` names another cluster. That is a mistake in the question,
-    /// so neither the remedy nor the acceptance of the check applies.
-    pub(crate) fn has_wrong_address(&self) -> bool {
-        self.error_kind() == Some(ErrorKind::WrongZookeeper)
+    /// Whether the value is only unknown because `--zookeeper` names another cluster, or `--timeout` is too short. So
+    /// neither the remedy nor the acceptance of the check applies.
+    pub(crate) fn has_wrong_flag(&self) -> bool {
+        matches!(
+            self.error_kind(),
+            Some(ErrorKind::WrongZookeeper | ErrorKind::OutOfTime)
+        )
     }
 }
 

@@ -302,7 +302,12 @@ impl Inquiry for GateInquiry<'_> {
             actions.extend(settle_doubts(case));
         }
         if self.verdict != Verdict::Done && case.view().any_response() {
-            actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));
+            actions.extend(accept_risks(
+                case.question.clone(),
+                &case.results,
+                self.is_way_out(),
+                case.view(),
+            ));
         }
         actions
     }

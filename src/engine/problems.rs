@@ -427,6 +427,7 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
                 | ErrorKind::Denied
                 | ErrorKind::NotListed
                 | ErrorKind::NotTried
+                | ErrorKind::OutOfTime
                 | ErrorKind::WrongZookeeper
         )
     );

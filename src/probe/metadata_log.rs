@@ -181,7 +181,8 @@ pub(crate) async fn read_content(context: &ProbeContext, nodes: &Nodes, written:
         context.release(node, pooled);
         Ok(replayed)
     };
-    stopwatch.finish(node.log.version, read.await)
+    let out_of_time = |error| context.limits.or_out_of_time(error, "in the metadata log");
+    stopwatch.finish(node.log.version, read.await.map_err(out_of_time))
 }
 
 fn no_log() -> Error {

@@ -103,6 +103,9 @@ pub struct Expected {
     /// With `-o next`, a gate is only open if it can name a node.
     #[serde(skip)]
     pub needs_next: bool,
+    /// `--wait`.
+    #[serde(skip)]
+    pub waits: bool,
     /// `--strict`.
     #[serde(skip)]
     pub is_strict: bool,

@@ -287,7 +287,7 @@ async fn for_many_znodes(
 ) -> Result<Session, Error> {
     let release = ensemble::has_multi_read(context, server, target);
     let (session, has_multi_read) = tokio::join!(Box::pin(opening), Box::pin(release));
-    let mut session = session?;
+    let mut session = session.map_err(|error| context.limits.or_out_of_time(error, "before the first znode"))?;
     session.has_multi_read = has_multi_read;
     Ok(session)
 }
@@ -543,9 +543,8 @@ pub(crate) fn as_zookeeper_error(error: &Error) -> Error {
         | ErrorKind::UnknownHost
         | ErrorKind::DnsFailed
         | ErrorKind::Unreachable => ErrorKind::ZookeeperUnreachable,
-        ErrorKind::HostExhausted => ErrorKind::HostExhausted,
+        kind @ (ErrorKind::HostExhausted | ErrorKind::OutOfTime | ErrorKind::NotAsked) => kind,
         ErrorKind::Denied | ErrorKind::ZookeeperLogin => ErrorKind::ZookeeperLogin,
-        ErrorKind::NotAsked => ErrorKind::NotAsked,
         kind if kind.is_lost() => ErrorKind::ZookeeperFailed,
         _ => ErrorKind::ZookeeperTls,
     };

@@ -109,7 +109,7 @@ fn without_cluster(zookeeper_needed: &CheckResult, view: &ClusterView<'_>) -> Op
             fix(&has_cluster, view),
         ));
     }
-    if zookeeper_needed.has_wrong_address() {
+    if zookeeper_needed.has_wrong_flag() {
         unknown_problem(zookeeper_needed, &[], view)
     } else {
         None

@@ -204,7 +204,7 @@ impl Inquiry for PlanInquiry {
             restart.only_if = Some(gate_restart(&restart.nodes));
         }
         actions.extend(repairs);
-        actions.extend(accept_risks(case.question.clone(), &case.results, case.view()));
+        actions.extend(accept_risks(case.question.clone(), &case.results, false, case.view()));
         actions
     }
 

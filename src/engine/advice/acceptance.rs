@@ -10,7 +10,7 @@ use crate::facts::zookeeper::znodes;
 use crate::framework::caution::{Caution, Phrase};
 use crate::framework::loss::Loss;
 use crate::framework::question::Question;
-use crate::probe::snapshot::Waiver;
+use crate::probe::snapshot::{ErrorKind, Waiver};
 use crate::report::FindingStatus;
 use crate::report::action::{Action, Instruction};
 use crate::report::text::time;
@@ -22,8 +22,16 @@ const NAMES_MAX: usize = 100;
 const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this command with --accept {ids}.";
 
 /// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
-pub(crate) fn accept_risks(mut question: Question, results: &[CheckResult], view: &ClusterView<'_>) -> Option<Action> {
-    if results.iter().any(CheckResult::has_wrong_address) {
+/// A way out can't wait forever, so it offers to skip what a whole wait couldn't read.
+pub(crate) fn accept_risks(
+    mut question: Question,
+    results: &[CheckResult],
+    is_way_out: bool,
+    view: &ClusterView<'_>,
+) -> Option<Action> {
+    let is_hopeless =
+        |it: &CheckResult| is_way_out && view.declared.waits && it.error_kind() == Some(ErrorKind::OutOfTime);
+    if results.iter().any(|it| it.has_wrong_flag() && !is_hopeless(it)) {
         return None;
     }
     let mut action = Action::plain(&ACCEPT_RISK);

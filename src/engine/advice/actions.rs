@@ -54,7 +54,7 @@ pub(crate) fn merge_chosen<'a>(
     choose: ChooseRemedy<'_>,
     view: &ClusterView<'_>,
 ) -> Vec<Action> {
-    let results = results.filter(|it| !it.has_wrong_address());
+    let results = results.filter(|it| !it.has_wrong_flag());
     let (exclusive, others): (Vec<_>, Vec<_>) = results.partition(|it| it.check.remedy.kind == RemedyKind::Exclusive);
     let mut groups: Vec<Group> = Vec::new();
     for result in if exclusive.is_empty() { others } else { exclusive } {

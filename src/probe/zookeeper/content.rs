@@ -118,6 +118,8 @@ struct Found {
     denied: BTreeSet<Kind>,
     partition_znodes: BTreeMap<Arc<str>, Option<BTreeSet<u32>>>,
     states: ByPartition<StateZnode>,
+    /// How many were read.
+    znodes: usize,
     memory_bytes: usize,
 }
 
@@ -388,14 +390,19 @@ impl ContentReader<'_> {
             found,
         } = self;
         let path = |name: &T| format!("{chroot}{}", path(name));
-        let handle = |name: &T, znode| match znode {
-            Znode::Denied => {
+        let known = found.znodes + names.len();
+        let handle = |name: &T, znode| {
+            found.znodes += 1;
+            if let Znode::Denied = znode {
                 found.denied.extend(kinds);
-                Ok(())
+                return Ok(());
             }
-            znode => handle(found, name, znode),
+            handle(found, name, znode)
         };
-        session.read_each(*limits, operation, names, path, handle).await
+        let result = session.read_each(*limits, operation, names, path, handle).await;
+        result.map_err(|error| {
+            limits.or_out_of_time(error, &format!("after {} of at least {known} znodes", found.znodes))
+        })
     }
 }
 

@@ -114,7 +114,7 @@ impl FileDiagnosis {
         // Only a gate can accept a process that hangs.
         let mut of_file = self.results.clone();
         of_file.retain(|it| it.check.id != PROCESS_SETTLED.id);
-        actions.extend(accept_risks(case.question.clone(), &of_file, case.view()));
+        actions.extend(accept_risks(case.question.clone(), &of_file, false, case.view()));
         Some(actions)
     }
 
