@@ -7,6 +7,7 @@ pub mod assertion;
 pub mod brokers;
 pub mod change;
 pub mod cluster;
+pub(crate) mod comparing;
 pub mod control;
 pub mod controller;
 pub mod course;

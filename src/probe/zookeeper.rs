@@ -688,6 +688,7 @@ fn znodes(server: Endpoint, data: Vec<Option<Stored>>) -> Result<Znodes, Error> 
             .transpose()?
             .map(|data: Option<MigrationData>| MigrationZnode {
                 offset: data.as_ref().map(|data| data.kraft_metadata_offset),
+                record_epoch: data.as_ref().and_then(|data| data.record_epoch),
                 controller_epoch: data.and_then(|data| data.kraft_controller_epoch),
             }),
         controller_epoch,
@@ -731,6 +732,8 @@ struct ControllerData {
 #[derive(Deserialize)]
 struct MigrationData {
     kraft_metadata_offset: i64,
+    #[serde(rename = "kraft_metadata_epoch")]
+    record_epoch: Option<i32>,
     kraft_controller_epoch: Option<i32>,
 }
 

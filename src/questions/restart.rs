@@ -36,7 +36,9 @@ use crate::rules::topics::ids::{
     ALL_IDS_COMPARED, CONTROLLER_STOPS, REPLICAS_HAVE_TOPIC_ID, TOPIC_IDS_NOT_CHECKED, ZOOKEEPER_HAS_TOPIC_IDS,
 };
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
-use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, ZOOKEEPER_NOT_REACHED, are_in_charge};
+use crate::rules::zookeeper::dual_write::{
+    COMPARISON_DONE, DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, ZOOKEEPER_NOT_REACHED, are_in_charge,
+};
 use crate::rules::zookeeper::identity::{STARTS_WITH_ZOOKEEPER, ZOOKEEPER_HAS_CLUSTER};
 use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 
@@ -115,6 +117,7 @@ static RESTART: Step = Step {
         MAY_RESTART,
         ZOOKEEPER_NOT_RESTORED.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         DUAL_WRITE_WORKS.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
+        COMPARISON_DONE.when(&LEADERS_MOVE_THROUGH_ZOOKEEPER),
         ZOOKEEPER_RUNS.when(&KRAFT_BROKER_HANDS_OVER),
         CONTROLLER_EPOCH_FITS.when(&LEADERS_MOVE),
         CONTROLLER_IS_OBEYED.when(&BROKERS_ELECT_LEADERS),

@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use crate::facts::comparing::may_be_comparing;
 use crate::facts::mode::uses_plain_zookeeper;
 use crate::facts::view::earlier;
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
@@ -136,8 +137,11 @@ pub(crate) struct MissingZnodes<'a> {
 /// The topics that ZooKeeper knows, but without a znode for each partition. A new active controller only updates the
 /// partitions of such a topic, and never creates their znodes (KAFKA-21142).
 pub(crate) fn missing_znodes<'a>(view: &ClusterView<'a>) -> Vec<MissingZnodes<'a>> {
+    find_missing_znodes(view, have_writes_stopped(view).is_proven())
+}
+
+fn find_missing_znodes<'a>(view: &ClusterView<'a>, has_stopped: bool) -> Vec<MissingZnodes<'a>> {
     let Ok(sides) = Sides::of(view) else { return Vec::new() };
-    let has_stopped = have_writes_stopped(view).is_proven();
     let mut topics = Vec::new();
     for (item, value) in sides.kraft.items.0.iter() {
         let Some(missing) = missing_znodes_of_topic(sides.zookeeper, item, value) else {
@@ -191,8 +195,31 @@ fn missing_znodes_of_topic<'a>(
     })
 }
 
+/// Like [`DUAL_WRITE_ACTIVE`], but unknown while the controller compares ZooKeeper.
+pub(crate) const WRITES_GO_ON: Signal<bool> = signal("changes that reach ZooKeeper", |view, subject| {
+    let is_active = DUAL_WRITE_ACTIVE.read(view, subject)?;
+    if is_comparing(view) {
+        return unknown(
+            ErrorKind::NotConfirmed,
+            "the active controller is comparing ZooKeeper with its metadata",
+            is_active.evidence,
+        );
+    }
+    Ok(is_active)
+});
+
+/// Whether the comparison explains why no change reaches ZooKeeper.
+pub(crate) fn is_comparing(view: &ClusterView<'_>) -> bool {
+    DUAL_WRITE_ACTIVE.truth(view, Subject::Quorum).is_ruled_out() && may_be_comparing(view) && !has_obstacle(view)
+}
+
+/// Whether a write to ZooKeeper can never succeed. The controller then repeats its writes up to the one that fails.
+pub(crate) fn has_obstacle(view: &ClusterView<'_>) -> bool {
+    unstorable(view).is_some_and(|items| !items.is_empty()) || !find_missing_znodes(view, true).is_empty()
+}
+
 pub(crate) fn have_writes_stopped(view: &ClusterView<'_>) -> Truth {
-    !DUAL_WRITE_ACTIVE.truth(view, Subject::Quorum)
+    !WRITES_GO_ON.truth(view, Subject::Quorum)
 }
 
 /// KRaft is the reference. A difference counts if both probes show it, and if no write to ZooKeeper is pending for it.

@@ -38,7 +38,7 @@ use crate::rules::topics::min_isr::MIN_ISR_OF_FILES;
 use crate::rules::topics::visibility::{USER_SEES_ALL_TOPICS, USER_SEES_TOPICS};
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
 use crate::rules::zookeeper::dual_write::{
-    DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, ZOOKEEPER_KEEPS_UP, ZOOKEEPER_LAG_STEADY,
+    COMPARISON_DONE, DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, ZOOKEEPER_KEEPS_UP, ZOOKEEPER_LAG_STEADY,
 };
 use crate::rules::zookeeper::identity::{BROKERS_DEPEND_ON_IT, ZOOKEEPER_HAS_CLUSTER};
 use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
@@ -121,6 +121,7 @@ static ZOOKEEPER: &[Check] = &[ZOOKEEPER_RUNS, ZOOKEEPER_HAS_CLUSTER.when(&BROKE
 static DUAL_WRITE: &[Check] = &[
     ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),
     DUAL_WRITE_WORKS,
+    COMPARISON_DONE,
     BROKER_HAS_SESSION,
     ZOOKEEPER_KEEPS_UP,
     ZOOKEEPER_LAG_STEADY,

@@ -25,6 +25,7 @@ mod migration {
     mod plans;
     mod repeated;
     mod replacements;
+    mod slow_zookeeper;
     mod stalls;
     mod starts;
     pub(crate) mod stuck_leaders;

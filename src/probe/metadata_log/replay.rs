@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use crate::kafka::protocol;
-use crate::kafka::protocol::records::content::{ACL, CONFIG, ContentRecord, REMOVE_ACL, REMOVE_TOPIC, TOPIC};
+use crate::kafka::protocol::records::content::{
+    ACL, CLIENT_QUOTA, CONFIG, ContentRecord, REMOVE_ACL, REMOVE_TOPIC, SCRAM_CREDENTIAL, TOPIC,
+};
 use crate::kafka::protocol::{Batch, RawRecord, Record, RecordEndpoint, SnapshotId};
 use crate::probe::metadata_log::content::{ContentImage, concerns_unstorable};
 use crate::probe::snapshot::content::{KraftContent, check_size};
@@ -59,6 +61,7 @@ struct Image {
     /// See [`MetadataLog::new_disks_in_kraft`].
     new_disks_in_kraft: BTreeSet<NodeId>,
     topics: u32,
+    other_items: u32,
     /// Unless all content is replayed, this has only the items that ZooKeeper can't store.
     content: ContentImage,
     /// Size of `features`, `brokers` and `controllers`, in bytes.
@@ -108,6 +111,7 @@ impl Replay {
             brokers: image.brokers.values().cloned().collect(),
             controllers: image.controllers.values().cloned().collect(),
             topics: Some(image.topics),
+            other_items: Some(image.other_items),
             newest_registration: self.newest_registration,
             last_migrating_registration: image.last_migrating_registration,
             new_disks_in_kraft: image.new_disks_in_kraft.clone(),
@@ -247,6 +251,9 @@ impl Replay {
         match key {
             TOPIC => self.image.topics = self.image.topics.saturating_add(1),
             REMOVE_TOPIC => self.image.topics = self.image.topics.saturating_sub(1),
+            CONFIG | ACL | CLIENT_QUOTA | SCRAM_CREDENTIAL => {
+                self.image.other_items = self.image.other_items.saturating_add(1);
+            }
             _ => {}
         }
         let is_all = self.content_written.is_some();

@@ -44,6 +44,9 @@ pub struct MetadataLog {
     /// The number of topics. `None` in older recordings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topics: Option<u32>,
+    /// The records that set a setting, an ACL, a quota or a SCRAM credential. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_items: Option<u32>,
     /// When the newest broker in the snapshot registered, from a separate `Fetch`. If this record is deleted, the time
     /// of the oldest remaining one.
     #[serde(default, skip_serializing_if = "Option::is_none")]

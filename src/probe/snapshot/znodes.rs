@@ -97,7 +97,7 @@ pub struct ControllerZnode {
 }
 
 /// `/migration`, in which the controllers note their progress.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MigrationZnode {
     /// The last offset of the metadata log that was written to ZooKeeper. −1 before the metadata migration, `None` if
@@ -106,6 +106,9 @@ pub struct MigrationZnode {
     /// Epoch of the KRaft controller that wrote last, which is also the epoch of the partitions in ZooKeeper.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub controller_epoch: Option<i32>,
+    /// The epoch of the record at `offset`. Since format 15.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record_epoch: Option<i32>,
 }
 
 /// The epoch of the broker that is the controller, next to those in the states of some partitions.

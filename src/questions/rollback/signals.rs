@@ -18,7 +18,7 @@ use crate::facts::zookeeper::{LAG_MAX, MIGRATION_ZNODE_LEFT, znodes};
 use crate::framework::step::{Progress, Queue};
 use crate::kafka::model::Generation;
 use crate::rules::brokers::old_metadata::MISSES_UPDATES;
-use crate::rules::content::have_writes_stopped;
+use crate::rules::content::{have_writes_stopped, is_comparing};
 use crate::rules::prelude::*;
 use crate::rules::quorum::elections::REPEATED_ELECTIONS;
 use crate::rules::restarts::turn::{queue, registered_brokers, turn, zookeeper_brokers};
@@ -107,6 +107,8 @@ fn find_obstacle(view: &ClusterView<'_>) -> Option<String> {
         "they have no leader"
     } else if view.log_shows(|log| log.records.awaits_migration()).is_proven() {
         "they have lost their metadata log"
+    } else if is_comparing(view) {
+        "they are comparing ZooKeeper with their metadata"
     } else if is_in_large_change(view) {
         "they are still writing one change to ZooKeeper"
     } else if have_writes_stopped(view).is_proven() {

@@ -69,6 +69,7 @@ fn finding_ids_are_pinned() {
         "broker-registered",
         "broker-runs-kraft",
         "broker-set-complete",
+        "comparison-done",
         "controller-addresses-known",
         "controller-answers",
         "controller-flag-off",

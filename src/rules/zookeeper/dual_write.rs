@@ -7,11 +7,10 @@ use crate::facts::control::{any_broker_uses_quorum, is_controlled_by};
 use crate::facts::migration_state::{MIGRATION_STATE, is_migrated};
 use crate::facts::view::earlier;
 use crate::facts::zookeeper::{
-    CONTROLLERS_USE_ZOOKEEPER, DUAL_WRITE_ACTIVE, ZOOKEEPER_REFUSES, is_readable, must_respond, needs_broker_settings,
-    znodes,
+    CONTROLLERS_USE_ZOOKEEPER, ZOOKEEPER_REFUSES, is_readable, must_respond, needs_broker_settings, znodes,
 };
 use crate::probe::snapshot::Gauge;
-use crate::rules::content::{have_writes_stopped, missing_znodes, unstorable};
+use crate::rules::content::{WRITES_GO_ON, has_obstacle, have_writes_stopped, is_comparing};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_ZNODE, GAUGES, MIGRATION_ZNODE, ZOOKEEPER_BROKERS};
 use crate::rules::migration::remedies::{GIVE_UP_CONTROLLERS, WITH_USELESS_CONTROLLERS};
@@ -114,9 +113,9 @@ pub(crate) const DUAL_WRITE_WORKS: Check = check(Definition {
 .unless(are_in_charge, RESTART_LEADER)
 .never("Don't roll back to ZooKeeper before that, because the missing changes would be lost.");
 
-/// Like [`DUAL_WRITE_ACTIVE`], but unknown in the middle of a large change. A restart would begin that work again.
+/// Like [`WRITES_GO_ON`], but unknown in the middle of a large change. A restart would begin that work again.
 pub(crate) const WRITES_ADVANCE: Signal<bool> = signal("changes that reach ZooKeeper", |view, subject| {
-    let advances = DUAL_WRITE_ACTIVE.read(view, subject)?;
+    let advances = WRITES_GO_ON.read(view, subject)?;
     if !is_in_large_change(view) {
         return Ok(advances);
     }
@@ -146,10 +145,40 @@ fn is_writing(view: &ClusterView<'_>) -> bool {
         .is_some_and(|(before, now)| before != now)
 }
 
-/// Whether a write to ZooKeeper can never succeed. The controller then repeats its writes up to the one that fails.
-fn has_obstacle(view: &ClusterView<'_>) -> bool {
-    unstorable(view).is_some_and(|items| !items.is_empty()) || !missing_znodes(view).is_empty()
-}
+pub(crate) const COMPARISON_DONE: Check = check(Definition {
+    id: "comparison-done",
+    scope: Quorum,
+    span: Span::Always,
+    assertion: IS_COMPARING.is(false),
+    failure: Failure::Problem(Severity::Pending),
+    predicate: "has compared ZooKeeper with its metadata",
+    passed: "the active controller isn't comparing ZooKeeper with its metadata",
+    failed: "the active controller is comparing ZooKeeper with its metadata",
+    unknown: "can't tell whether the active controller is comparing ZooKeeper with its metadata",
+    because: "Until then, ZooKeeper and the brokers that use it get no changes. The time grows with the topics, ACLs \
+        and users. Afterward, ZooKeeper gets everything.",
+    source: "KRaftMigrationDriver.java: SyncKRaftMetadataEvent; observed on 3.9.2",
+    manual_steps: &[CONTROLLER_ZNODE, MIGRATION_ZNODE],
+    remedy: WAIT_FOR_COMPARISON,
+})
+.when(&DUAL_WRITE_CHECKED)
+.optional();
+
+const WAIT_FOR_COMPARISON: Remedy = Remedy::new(
+    "wait-for-comparison",
+    "Wait, and leave {leader} running, because the next active controller would begin again. On a large cluster, that \
+     takes minutes.",
+)
+.on(Targets::Nobody);
+
+const WITH_COMPARISON: Alternative = Alternative {
+    only_where: is_comparing,
+    remedy: WAIT_FOR_COMPARISON,
+};
+
+const IS_COMPARING: Signal<bool> = signal("comparison with ZooKeeper", |view, _| {
+    measured(is_comparing(view), znodes(view, "/migration")?.1)
+});
 
 pub(crate) static DUAL_WRITE_CHECKED: Condition = applies(
     "while a broker uses ZooKeeper and the metadata has been migrated, if ZooKeeper can be reached",
@@ -183,6 +212,7 @@ pub(crate) const RESTART_LEADER: Remedy = Remedy::new(
     WITH_UNSTORABLE,
     WITH_MISSING_ZNODES,
     WITH_LARGE_CHANGE,
+    WITH_COMPARISON,
 ])
 .cautions(|_, _| {
     vec![
@@ -207,7 +237,8 @@ pub(crate) const WAIT_FOR_ZOOKEEPER: Remedy = Remedy::new(
     "Wait until ZooKeeper has all changes. If the number grows, check ZooKeeper, and then restart \
      {leader} without changing its configuration.",
 )
-.on(Targets::Nobody);
+.on(Targets::Nobody)
+.unless(&[WITH_COMPARISON]);
 
 /// The variant of `zookeeper-not-checked` for a gate before the metadata migration.
 pub(crate) const MIGRATION_ZNODE_NOT_CHECKED: Notice = Notice {

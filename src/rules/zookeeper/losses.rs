@@ -2,8 +2,9 @@
 
 use crate::facts::control::{all_follow_quorum, must_give_up_controllers};
 use crate::facts::mode::any_in_mode;
-use crate::facts::zookeeper::DUAL_WRITE_ACTIVE;
-use crate::rules::content::{TOPICS_LACKING_IN_ZOOKEEPER, have_writes_stopped, served_topics, with_zookeeper};
+use crate::rules::content::{
+    TOPICS_LACKING_IN_ZOOKEEPER, WRITES_GO_ON, have_writes_stopped, served_topics, with_zookeeper,
+};
 use crate::rules::manual_steps::{CONTROLLER_ZNODE, MIGRATION_ZNODE, STATUS, TOPIC_ZNODES, TOPICS};
 use crate::rules::prelude::*;
 use crate::rules::replicas::in_sync::UNDER_REPLICATED;
@@ -84,7 +85,7 @@ pub(crate) const HAS_PARTITIONS: Check = Check {
 /// This check also fails during a large change, because an unconfirmed result would skip it.
 pub(crate) const DUAL_WRITE_CONTINUES: Check = Check {
     failure: BLOCKS,
-    assertion: DUAL_WRITE_ACTIVE.is(true),
+    assertion: WRITES_GO_ON.is(true),
     ..ZOOKEEPER_GETS_CHANGES
 }
 .unless(must_give_up_controllers, SAVE_CHANGES)

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use crate::facts::cluster::required_cluster_id;
+use crate::facts::comparing::RESTORED_OFFSET;
 use crate::facts::control::{MIGRATION_FORGOTTEN, can_refill_zookeeper};
 use crate::facts::zookeeper::znodes;
 use crate::probe::snapshot::content::{Acl, Item};
@@ -76,7 +77,7 @@ fn restore_commands(view: &ClusterView<'_>, _: Subject) -> Vec<ToolCommand> {
     let controller = json!({ "version": 2, "brokerid": leader.id(), "timestamp": "0", "kraftControllerEpoch": epoch });
     // The first offset that counts as a finished metadata migration (`ZkMigrationLeadershipState.java`).
     let migration = json!({
-        "version": 0, "kraft_metadata_offset": 1, "kraft_metadata_epoch": 1,
+        "version": 0, "kraft_metadata_offset": RESTORED_OFFSET, "kraft_metadata_epoch": 1,
         "kraft_controller_id": leader.id(), "kraft_controller_epoch": epoch
     });
     let mut commands = vec![write(

@@ -138,6 +138,7 @@ async fn znodes_are_deleted_only_if_every_controller_is_stopped() {
         probe.zookeeper.result.as_mut().expect("znodes").migration = Some(MigrationZnode {
             offset: Some(1_000_000),
             controller_epoch: None,
+            record_epoch: None,
         });
     });
     let too_soon = changed(|probe| probe.began = Timestamp(probe.began.0 - 4_000));
@@ -211,6 +212,7 @@ async fn a_migration_can_begin_again_after_an_early_rollback() {
         znodes.migration = Some(MigrationZnode {
             offset: Some(-1),
             controller_epoch: None,
+            record_epoch: None,
         });
     }
     let advice = &gate(&QUORUM_PROVISIONED, None, &snapshot).actions[0].text();
@@ -254,6 +256,7 @@ async fn controllers_are_stopped_only_if_zookeeper_has_every_change() {
         znodes.migration = Some(MigrationZnode {
             offset: Some(1),
             controller_epoch: None,
+            record_epoch: None,
         });
     }
     let report = rollback(None, &snapshot);

@@ -72,6 +72,7 @@ fn stopped_controllers_may_only_start_if_zookeeper_shows_that_they_are_current()
             Some(MigrationZnode {
                 offset: Some(-1),
                 controller_epoch: None,
+                record_epoch: None,
             }),
         );
     };

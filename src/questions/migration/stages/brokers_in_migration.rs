@@ -33,7 +33,9 @@ use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
 use crate::rules::restarts::turn::turn_check;
 use crate::rules::security::passwords::CONTROLLER_HAS_SECRET;
 use crate::rules::topics::ids::TOPIC_IDS_NOT_CHECKED;
-use crate::rules::zookeeper::dual_write::{DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, MIGRATION_ZNODE_NOT_CHECKED};
+use crate::rules::zookeeper::dual_write::{
+    COMPARISON_DONE, DUAL_WRITE_CHECKED, DUAL_WRITE_WORKS, MIGRATION_ZNODE_NOT_CHECKED,
+};
 use crate::rules::zookeeper::obstacles::ZOOKEEPER_NOT_RESTORED;
 
 pub(crate) const BROKER_IN_MIGRATION: Check = check(Definition {
@@ -86,6 +88,7 @@ pub static BROKERS_IN_MIGRATION: Stage = Stage {
         ]),
         ZOOKEEPER_NOT_RESTORED.when(&DUAL_WRITE_CHECKED),
         DUAL_WRITE_WORKS,
+        COMPARISON_DONE,
         BROKER_FOLLOWS_QUORUM,
     ],
     milestone: Some(Milestone {

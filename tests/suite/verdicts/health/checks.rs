@@ -317,6 +317,8 @@ fn baseline_is_healthy_and_every_check_has_a_case() {
         .chain(["leader-adds-followers"])
         // `busy.rs` has this one.
         .chain(["coordinators-loaded"])
+        // `slow_zookeeper.rs` has this one.
+        .chain(["comparison-done"])
         // `migration/rights.rs` has this one.
         .chain(["controllers-admit-user"])
         .collect();

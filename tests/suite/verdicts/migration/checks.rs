@@ -466,6 +466,7 @@ fn required_checks_are_unknown_if_all_nodes_are_silent() {
                 | "broker-addresses-known"
                 | "broker-flag-off"
                 | "zookeeper-knows-migration"
+                | "comparison-done"
                 | "dual-write-active" => FindingStatus::Skipped,
                 // The expected nodes are known without any response, and there are no others.
                 "no-unexpected-broker"

@@ -522,7 +522,8 @@ fn controllers_without_a_login_for_zookeeper_are_the_cause() {
     assert_eq!(
         clause(with_znodes(Some(MigrationZnode {
             offset: Some(-1),
-            controller_epoch: None
+            controller_epoch: None,
+            record_epoch: None,
         }))),
         "driver-polls"
     );

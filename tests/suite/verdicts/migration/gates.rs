@@ -286,6 +286,7 @@ const CASES: [(usize, &str, Change); 20] = [
             znodes.migration = Some(MigrationZnode {
                 offset: Some(366),
                 controller_epoch: None,
+                record_epoch: None,
             });
         }
     }),

@@ -1,0 +1,47 @@
+//! A controller that compares a large or distant ZooKeeper isn't stuck.
+
+use std::time::Duration;
+
+use support::distance::relay;
+
+use crate::harness::answers::ids;
+use crate::harness::binary::kraft_check;
+use crate::harness::polling::require;
+use crate::harness::two_brokers::{CONTROLLER, TwoBrokers};
+
+#[test]
+#[ignore = "a further migration, so only the release tier runs it"]
+fn wait_outlasts_the_comparison_after_the_migration_and_after_an_election() {
+    let mut cluster = TwoBrokers::on_zookeeper("slow-zookeeper");
+    let topics = (0..200).map(|number| (format!("topic-{number}"), vec![vec![1, 2]], None));
+    cluster.lab.create_topics(&Vec::from_iter(topics));
+    let distant = relay(cluster.zookeeper, Duration::from_millis(120));
+    cluster.provision(&[CONTROLLER], &format!("zookeeper.connect={distant}"));
+    cluster.enter_migration_mode();
+    cluster.await_migration();
+    outlast_comparison(&cluster);
+    cluster.restart(&[CONTROLLER]);
+    outlast_comparison(&cluster);
+}
+
+fn outlast_comparison(cluster: &TwoBrokers) {
+    let lab = &cluster.lab;
+    lab.eventually(|| {
+        let answer = lab.ask("stage brokers-in-migration");
+        assert_ne!(answer["exit_code"], 2, "{answer:#}");
+        require(ids(&answer["problems"]) == ["comparison-done"], || {
+            format!("{answer:#}")
+        })
+    });
+    let pager = kraft_check(&[
+        "status",
+        "--outages-only",
+        "-o",
+        "nagios",
+        "-b",
+        &lab.broker(1).to_string(),
+    ]);
+    assert_eq!(pager.status.code(), Some(0), "{pager:?}");
+    let answer = lab.ask("stage brokers-in-migration --wait --timeout 3m");
+    assert_eq!(answer["exit_code"], 0, "{answer:#}");
+}
