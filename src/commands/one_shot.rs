@@ -67,7 +67,8 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
         file: file.as_ref(),
         content,
         registration_time: args.slow_after.is_some(),
-        topic_ids: true,
+        // A wrong id is no outage.
+        topic_ids: !args.outages_only,
         watches: args.watch,
         plans_restarts: false,
     };
