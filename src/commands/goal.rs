@@ -465,7 +465,7 @@ impl Goal {
     /// Whether a cheaper probe can decide: while another node has its turn, health doesn't matter. Otherwise, each node
     /// of a rolling restart would read all topics again and again.
     pub(crate) fn begins_with_turn(&self) -> bool {
-        self.is_gate() && self.heading().is_some() && !self.only.is_empty() && !self.with_health && !self.has_file()
+        self.is_gate() && self.heading().is_some() && !self.only.is_empty() && !self.with_health
     }
 
     /// Whether the answer of [`Goal::judge`] also depends on the cluster's health.

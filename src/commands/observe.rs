@@ -5,7 +5,7 @@
 //!
 //! 1. For the health of one node, it probes only that node.
 //! 2. For a gate that first asks whose turn it is, it reads only the stage. A wait skips this while it is the node's
-//!    turn.
+//!    turn, and so does the first probe with a file.
 //! 3. Otherwise, it reads everything that the goal needs. What a start changes only shows in the first probe, which is
 //!    repeated if the checks for that change need the content.
 //!
@@ -258,7 +258,9 @@ pub(super) async fn snapshot_for(
             return Ok(snapshot);
         }
     }
-    let had_turn = || previous.map_or(Ok(false), |previous| goal.needs_health(previous));
+    // The first answer reports every mistake in a file.
+    let had_turn = || previous.map_or(Ok(goal.has_file()), |previous| goal.needs_health(previous));
+    let only_waits = |report: Report| report.verdict == Verdict::NotYet && !is_node_away(&report);
     if goal.begins_with_turn() && !had_turn()? {
         let plan = Plan {
             depth: Depth::Stage,
@@ -266,7 +268,7 @@ pub(super) async fn snapshot_for(
             ..plan.clone()
         };
         let snapshot = take_snapshot(network, &plan, expected.clone(), deadline, false).await;
-        if !goal.needs_health(&snapshot)? {
+        if !goal.needs_health(&snapshot)? && (!goal.has_file() || only_waits(goal.judge(&snapshot)?)) {
             return Ok(snapshot);
         }
     }
@@ -289,6 +291,12 @@ pub(super) async fn snapshot_for(
     // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.
     let always_twice = goal.is_gate() && is_answer;
     Ok(confirm(first, network, &plan, deadline, always_twice).await)
+}
+
+/// Whether the node in the question doesn't respond. Only its host then shows whether it may start.
+pub(super) fn is_node_away(report: &Report) -> bool {
+    let responds = |node| report.nodes.iter().any(|it| it.node == Some(node) && it.reachable);
+    report.only.is_some_and(|node| !responds(node))
 }
 
 /// The health of the cluster decides whether a second probe is needed.

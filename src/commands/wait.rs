@@ -9,7 +9,7 @@ use tokio::time::{Instant, interval, sleep};
 use crate::cli::config::{self, CliError, Live, Waiting};
 use crate::cli::waiting::WaitArgs;
 use crate::commands::hooks::Hooks;
-use crate::commands::observe::{Purpose, can_read_more_as_node, is_content_due, remark, snapshot_for};
+use crate::commands::observe::{Purpose, can_read_more_as_node, is_content_due, is_node_away, remark, snapshot_for};
 use crate::commands::one_shot::with_connection;
 use crate::commands::runtime::{block_on, interrupted_error};
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
@@ -23,7 +23,7 @@ use crate::probe::{ContentPlan, Plan};
 use crate::questions::wait::addresses::AddressCheck;
 use crate::questions::wait::event::{Event, EventKind, Listener};
 use crate::questions::wait::former_brokers::FormerBrokers;
-use crate::questions::wait::{Next, ProbeTaken, WAKES_LATE_MAX, Wait};
+use crate::questions::wait::{Next, ProbeTaken, WAKES_LATE_MAX, Wait, size};
 use crate::render::json;
 use crate::report::exit::Exit;
 use crate::report::settings::{Origin, Settings};
@@ -193,7 +193,6 @@ impl Waiter {
             listener.note(0, &problem);
         }
         report.warnings.extend(self.waiting.live.notices.all_warnings());
-        let nodes = snapshot.probes.last().map_or(0, |probe| probe.nodes.len());
         let ended = self.began.elapsed();
         let chance = fastrand::f64();
         let sample = ProbeTaken {
@@ -201,7 +200,7 @@ impl Waiter {
             ended,
             suspended,
             report: &report,
-            nodes,
+            size: snapshot.probes.last().map_or(0, size),
             chance,
         };
         let decision = self.wait.after(&sample);
@@ -343,10 +342,4 @@ impl Waiter {
     fn event(&self, kind: EventKind) -> Event {
         self.wait.event(self.began.elapsed(), kind)
     }
-}
-
-/// Whether the node in the question doesn't respond. Only its host then shows whether it may start.
-fn is_node_away(report: &Report) -> bool {
-    let responds = |node| report.nodes.iter().any(|it| it.node == Some(node) && it.reachable);
-    report.only.is_some_and(|node| !responds(node))
 }

@@ -37,6 +37,7 @@ pub(crate) struct History {
     pub(crate) zookeeper_login: OnceLock<NodeLogin>,
     is_login_refused: AtomicBool,
     pub(super) open_listener: OnceLock<OpenListener>,
+    chance: OnceLock<usize>,
 }
 
 /// The login of a node at the ZooKeeper of this cluster.
@@ -46,6 +47,11 @@ pub(crate) struct NodeLogin {
 }
 
 impl History {
+    /// A random number that is the same in all probes.
+    pub(super) fn chance(&self) -> usize {
+        *self.chance.get_or_init(|| fastrand::usize(..))
+    }
+
     pub(crate) fn is_login_refused(&self) -> bool {
         self.is_login_refused.load(Ordering::Relaxed)
     }

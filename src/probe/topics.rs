@@ -14,6 +14,7 @@ const TOPICS_PER_REQUEST: usize = 1_000;
 /// A response with more partitions has over 1 MB. A later probe receives one at a time, because the results of the first
 /// one are still in memory.
 const LONG_LIST: u32 = 20_000;
+const FEW_BROKERS: usize = 20;
 
 pub(crate) async fn read_for_stage(context: &Arc<ProbeContext>, nodes: &mut Nodes) {
     if has_unexpected_broker(nodes, &context.plan) {
@@ -42,7 +43,7 @@ pub(crate) async fn read_for_health(context: &Arc<ProbeContext>, nodes: &mut Nod
     }
     // Read before the topics, so that a new topic isn't taken for a hidden one.
     let existing = log_dirs::read(context, nodes).await;
-    let mut tasks: Vec<_> = sources(nodes)
+    let mut tasks: Vec<_> = sources(nodes, context.pool.history.chance())
         .map(|node| read_node(Arc::clone(context), node.clone(), existing.clone()))
         .collect();
     let has_long_lists = context.pool.history.partitions() > LONG_LIST;
@@ -84,8 +85,13 @@ fn witness(nodes: &Nodes) -> Option<&Node> {
 
 /// Selects two brokers, because the metadata of one can be stale. If possible, the second broker gets its metadata from
 /// another source: it has the other role, or is the controller.
-fn sources(nodes: &Nodes) -> impl Iterator<Item = &Node> {
-    let mut brokers = nodes.values().filter(|node| broker_metadata(node).is_some());
+///
+/// In a large cluster, `chance` decides, so that the hosts of a rolling restart don't all ask the same brokers.
+fn sources(nodes: &Nodes, chance: usize) -> impl Iterator<Item = &Node> {
+    let brokers = nodes.values().filter(|node| broker_metadata(node).is_some());
+    let count = brokers.clone().count();
+    let skipped = if count > FEW_BROKERS { chance % count } else { 0 };
+    let mut brokers = brokers.cycle().skip(skipped).take(count);
     let first = brokers.next();
     let has_other_role = |node: &&Node| first.is_some_and(|first| node.role() != first.role());
     let second = brokers

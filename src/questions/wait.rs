@@ -9,7 +9,7 @@ pub mod movement;
 
 use std::time::Duration;
 
-use crate::probe::snapshot::Timestamp;
+use crate::probe::snapshot::{Probe, Timestamp};
 use crate::questions::wait::event::{Event, EventKind, ProbeSummary, WaitProgress};
 use crate::questions::wait::movement::ProgressTracker;
 use crate::report::wait::{WaitEnd, WaitSummary};
@@ -17,7 +17,7 @@ use crate::report::{Report, Verdict, exit};
 
 /// The default pause between two probes.
 pub const INTERVAL: Duration = Duration::from_secs(1);
-/// The default pause in clusters with more than `SMALL_CLUSTER_MAX` nodes.
+/// The default pause after a probe whose [`size`] is above `SMALL_CLUSTER_MAX`.
 pub const LARGE_CLUSTER_INTERVAL: Duration = Duration::from_secs(5);
 const SMALL_CLUSTER_MAX: usize = 20;
 /// The default pause while the next probe can be the first complete one.
@@ -65,10 +65,16 @@ pub struct ProbeTaken<'a> {
     /// How long the process was suspended during the probe.
     pub suspended: Duration,
     pub report: &'a Report,
-    /// The number of probed nodes.
-    pub nodes: usize,
+    /// See [`size`].
+    pub size: usize,
     /// A random number from 0 to 1, for the jitter.
     pub chance: f64,
+}
+
+/// What a probe has cost the cluster: one for each node, and one for each 1,000 partitions that a broker has listed.
+pub fn size(probe: &Probe) -> usize {
+    let lists = probe.nodes.iter().flat_map(|node| &node.topics.result);
+    probe.nodes.len() + lists.map(|topics| topics.partitions as usize / 1_000).sum::<usize>()
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -83,8 +89,8 @@ pub enum Next {
 pub struct Wait {
     rules: Rules,
     probes: u64,
-    /// The number of nodes in the last probe.
-    nodes: usize,
+    /// The [`size`] of the last probe.
+    size: usize,
     /// The end of the last probe, by the monotonic clock and by the wall clock.
     last: Option<(Duration, Timestamp)>,
     /// The planned pause after the last probe.
@@ -206,7 +212,7 @@ impl Wait {
         self.refused = if is_refused { self.refused.saturating_add(1) } else { 0 };
         let gap = self.gap(probe);
         let is_unbroken = gap <= self.interval() * GAP_INTERVALS;
-        self.nodes = probe.nodes;
+        self.size = probe.size;
         // Time in which the process or the machine was suspended doesn't count as stable.
         let suspended_time = gap.saturating_sub(self.pause + WAKES_LATE_MAX) + suspended;
         self.series = match self.series {
@@ -287,7 +293,7 @@ impl Wait {
 
     /// Without `--interval`, large clusters are probed less often, except to confirm that a stage is complete.
     fn interval(&self) -> Duration {
-        if self.rules.is_interval_fixed || self.nodes <= SMALL_CLUSTER_MAX || self.is_confirming() {
+        if self.rules.is_interval_fixed || self.size <= SMALL_CLUSTER_MAX || self.is_confirming() {
             self.rules.interval
         } else {
             LARGE_CLUSTER_INTERVAL
@@ -312,7 +318,7 @@ impl Wait {
         let has_last_node = report
             .progress
             .is_some_and(|progress| progress.passed + 1 >= progress.of);
-        let may_end_soon = self.series.is_none() && (self.nodes <= SMALL_CLUSTER_MAX || has_last_node);
+        let may_end_soon = self.series.is_none() && (self.size <= SMALL_CLUSTER_MAX || has_last_node);
         let pause = match self.rules.is_interval_fixed {
             false if self.is_confirming() => return pause,
             false if may_end_soon => (ended.saturating_sub(began) * PROBES_PER_PAUSE)

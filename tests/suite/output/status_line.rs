@@ -228,7 +228,7 @@ fn status_line_after_one_probe(stage: Option<&'static Stage>, change: impl FnOnc
         ended: at,
         suspended: Duration::ZERO,
         report: &report,
-        nodes: 1,
+        size: 1,
         chance: 0.5,
     });
     assert!(matches!(next, Next::Probe(_)));

@@ -41,7 +41,7 @@ fn at_once(at: Duration, report: &Report) -> ProbeTaken<'_> {
         ended: at,
         suspended: Duration::ZERO,
         report,
-        nodes: 4,
+        size: 4,
         chance: EVEN,
     }
 }
@@ -118,7 +118,7 @@ fn large_clusters_are_probed_less_often_by_default() {
         [&not_yet, &complete].map(|report| {
             let Next::Probe(pause) = wait
                 .after(&ProbeTaken {
-                    nodes,
+                    size: nodes,
                     ..at_once(at, report)
                 })
                 .0
@@ -167,7 +167,7 @@ fn the_last_node_is_awaited_with_short_pauses_unless_probes_are_slow() {
         });
         let ended = Duration::from_millis(took_ms);
         let (next, _) = wait.after(&ProbeTaken {
-            nodes: 100,
+            size: 100,
             ended,
             ..at_once(Duration::ZERO, &last_node)
         });
@@ -636,7 +636,7 @@ proptest! {
                 high_watermark: Some(made.high_watermark),
                 ..template.clone()
             };
-            let (next, events) = wait.after(&ProbeTaken { ended, nodes: made.nodes, chance: made.chance, ..at_once(began, &seen) });
+            let (next, events) = wait.after(&ProbeTaken { ended, size: made.nodes, chance: made.chance, ..at_once(began, &seen) });
             let interval = if rules.is_interval_fixed { rules.interval } else { LARGE_CLUSTER_INTERVAL };
             let gap = last_end.is_some_and(|end| began > end + interval * 3);
             taken.push((made.verdict, ended, gap));
