@@ -76,11 +76,9 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
         free_bytes: free_bytes(existing, user),
         metadata_bytes: log.is_dir().then(|| segment_bytes(&log)),
         denied: denied.or_else(|| (!existing.is_dir()).then(|| existing.display().to_string())),
-        foreign: children
-            .iter()
-            .filter(|it| it.is_dir())
-            .map(|it| name(it))
-            .find(|name| !is_of_kafka(name)),
+        foreign: (children.iter())
+            .find(|it| !is_of_kafka(&name(it)) && it.is_dir())
+            .map(|it| name(it)),
         has_data: children.iter().any(|it| is_of_kafka(&name(it)) && it.is_dir()),
         lacks_checkpoint: ![HIGH_WATERMARKS, RECOVERY_POINTS]
             .iter()
@@ -91,9 +89,17 @@ pub(super) fn usage(directory: &Path, user: Option<&User>) -> DiskUsage {
 
 /// The first entry of a log directory, or else the first file of a partition, that the user can't use.
 fn first_denied(children: &[PathBuf], user: &User) -> Option<String> {
-    let partitions = children.iter().filter(|it| is_of_kafka(&name(it)));
-    let mut paths = children.iter().cloned().chain(partitions.flat_map(|it| entries(it)));
-    let denied = paths.find(|it| user.lacks(it, needed_rights(it)))?;
+    let is_denied = |file: &fs::DirEntry| {
+        let rights = rights_for_file(&file.file_name().to_string_lossy());
+        rights != 0 && user.lacks_entry(file, rights)
+    };
+    let in_partition = || {
+        let partitions = children.iter().filter(|it| is_of_kafka(&name(it)));
+        let mut files = partitions.flat_map(fs::read_dir).flatten().flatten();
+        files.find(is_denied).map(|file| file.path())
+    };
+    let child = children.iter().find(|it| user.lacks(it, needed_rights(it)));
+    let denied = child.cloned().or_else(in_partition)?;
     Some(denied.display().to_string())
 }
 
@@ -121,14 +127,19 @@ pub(super) fn name(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
-/// Kafka replaces its other files, which only needs the rights for the directory.
 fn needed_rights(child: &Path) -> u32 {
-    match name(child).as_str() {
-        name if is_segment_file(name) => READ | WRITE,
-        "partition.metadata" | "quorum-state" => READ,
-        ".lock" => READ | WRITE,
-        name if name == "meta.properties" || name.ends_with("checkpoint") => READ,
-        name if is_of_kafka(name) && child.is_dir() => READ | WRITE | SEARCH,
+    match name(child) {
+        name if is_of_kafka(&name) && child.is_dir() => READ | WRITE | SEARCH,
+        name => rights_for_file(&name),
+    }
+}
+
+/// Kafka replaces its other files, which only needs the rights for the directory.
+fn rights_for_file(name: &str) -> u32 {
+    match name {
+        "partition.metadata" | "quorum-state" | "meta.properties" => READ,
+        _ if name == ".lock" || is_segment_file(name) => READ | WRITE,
+        _ if name.ends_with("checkpoint") => READ,
         _ => 0,
     }
 }

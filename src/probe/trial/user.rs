@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 pub(super) const READ: u32 = 4;
 pub(super) const WRITE: u32 = 2;
@@ -52,9 +52,18 @@ impl User {
     }
 
     pub(super) fn lacks(&self, path: &Path, rights: u32) -> bool {
-        let Ok(file) = fs::metadata(path) else {
-            return false;
-        };
+        fs::metadata(path).is_ok_and(|file| self.lacks_for(&file, || path.to_owned(), rights))
+    }
+
+    /// Like [`User::lacks`], but the kernel needn't resolve the whole path.
+    pub(super) fn lacks_entry(&self, entry: &fs::DirEntry, rights: u32) -> bool {
+        match entry.metadata() {
+            Ok(file) if !file.is_symlink() => self.lacks_for(&file, || entry.path(), rights),
+            _ => self.lacks(&entry.path(), rights),
+        }
+    }
+
+    fn lacks_for(&self, file: &fs::Metadata, path: impl FnOnce() -> PathBuf, rights: u32) -> bool {
         if self.id == 0 {
             return false;
         }
@@ -62,7 +71,7 @@ impl User {
         let granted = match &self.groups {
             _ if file.uid() == self.id => mode >> 6,
             Some(groups) if groups.contains(&file.gid()) => mode >> 3,
-            Some(_) if !has_acl(path) => mode,
+            Some(_) if !has_acl(&path()) => mode,
             // With an ACL, the bits of the group limit all its entries.
             _ => mode >> 3 | mode,
         };
