@@ -323,8 +323,12 @@ impl Connection {
     }
 
     pub async fn topic_settings(&mut self, topics: &[Arc<str>], names: &[&'static str]) -> Response<Vec<TopicSetting>> {
-        self.request(&topic_configs(topics, names), decode::topic_settings)
-            .await
+        // A list of throttled replicas grows with the partitions of its topic.
+        const BYTES_MAX: usize = 8 * 1024 * 1024;
+        self.send(&topic_configs(topics, names), BYTES_MAX, |reader, version, _| {
+            decode::topic_settings(reader, version)
+        })
+        .await
     }
 
     pub async fn cluster_defaults(&mut self, names: &[&'static str]) -> Response<Vec<(String, String)>> {
