@@ -11,10 +11,11 @@ use crate::questions::health::releases::FEATURES_BELOW_DEFAULT;
 use crate::questions::upgrade::old_clients::{last_chance_for_old_clients, old_clients};
 use crate::questions::upgrade::patch::unread_patch;
 use crate::questions::upgrade::signals::LEFT_ZOOKEEPER;
-use crate::questions::upgrade::to_kafka_3_9::UPGRADE_TO_3_9;
+use crate::questions::upgrade::to_kafka_3_9::{RAISE_PROTOCOL, UPGRADE_TO_3_9};
 use crate::questions::upgrade::to_kafka_4::{RAISE_FEATURES, UPGRADE_TO_4};
 use crate::report::Verdict;
 use crate::report::action::Action;
+use crate::rules::brokers::protocol::raises_protocol;
 use crate::rules::documentation;
 use crate::rules::prelude::*;
 use crate::rules::settings::changes::configurations;
@@ -28,13 +29,11 @@ pub static UPGRADE: Gate = Gate {
     ..Gate::new(
         "gate:upgrade",
         Steps::Variants {
-            all: &[&UPGRADE_TO_4, &UPGRADE_TO_3_9],
-            choose: |view, _| {
-                if view.proposal.upgrade_to.is_some_and(|to| to.minor() < (4, 0)) {
-                    &UPGRADE_TO_3_9
-                } else {
-                    &UPGRADE_TO_4
-                }
+            all: &[&UPGRADE_TO_4, &UPGRADE_TO_3_9, &RAISE_PROTOCOL],
+            choose: |view, _| match view.proposal.upgrade_to {
+                Some(to) if to.minor() < (4, 0) && raises_protocol(view) => &RAISE_PROTOCOL,
+                Some(to) if to.minor() < (4, 0) => &UPGRADE_TO_3_9,
+                _ => &UPGRADE_TO_4,
             },
         },
         |query| {

@@ -4,6 +4,7 @@
 //! loads it.
 
 use crate::facts::start::settings_of_start;
+use crate::framework::step::Queue;
 use crate::kafka::releases::changed_settings::is_set;
 use crate::kafka::server_properties::settings::PROTOCOL_VERSION;
 use crate::kafka::server_properties::settings::Settings;
@@ -20,12 +21,13 @@ use crate::rules::manual_steps::{BROKER_CONFIGURATION, KAFKA_VERSION};
 use crate::rules::prelude::*;
 use crate::rules::restarts::permission::MAY_RESTART;
 use crate::rules::restarts::stop_checks::{CLUSTER_COPES, NODE_CAN_RESTART};
+use crate::rules::restarts::turn::{all_nodes, node_progress, queue, turn, turn_check};
 use crate::rules::settings::dynamic::{DYNAMIC_SETTINGS_KEPT, DYNAMIC_SETTINGS_UNCONFIRMED};
 use crate::rules::settings::reported::configs;
 use crate::rules::topics::ids::{REPLICAS_HAVE_TOPIC_ID, ZOOKEEPER_HAS_TOPIC_IDS};
 
 pub static UPGRADE_TO_3_9: Step = Step {
-    done: &[RUNS_3_9, PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
+    done: &[RUNS_3_9, PROTOCOL_RAISED.when(&ALL_UPGRADED), NO_BROKER_FORGOTTEN],
     checks: &[
         PROTOCOL_FITS,
         DYNAMIC_SETTINGS_KEPT,
@@ -53,6 +55,38 @@ pub static UPGRADE_TO_3_9: Step = Step {
     }),
     ..Step::new("start the nodes with {release}")
 };
+
+pub static RAISE_PROTOCOL: Step = Step {
+    done: &[PROTOCOL_RAISED, NO_BROKER_FORGOTTEN],
+    checks: UPGRADE_TO_3_9.checks,
+    notices: &[DYNAMIC_SETTINGS_UNCONFIRMED],
+    stop_checks: UPGRADE_TO_3_9.stop_checks,
+    turn: Some(Turn {
+        done: SPEAKS_3_9,
+        outcome: &PROTOCOL_RAISED,
+        queue: queue_to_raise,
+        requires: &[MAY_RESTART],
+        order: &TURN_TO_RAISE,
+    }),
+    ..Step::new("restart the brokers with the protocol of Kafka 3.9, which can't be undone")
+};
+
+fn queue_to_raise(view: &ClusterView<'_>) -> Known<Queue> {
+    queue(view, all_nodes(view), |node| {
+        Ok(node_progress(view, node, SPEAKS_3_9.read(view, node)?.value))
+    })
+}
+
+const HAS_TURN: Signal<bool> = signal("turn to raise the protocol", |view, node| {
+    turn(view, node, &queue_to_raise(view)?)
+});
+
+const TURN_TO_RAISE: Check = turn_check(
+    "turn-to-raise",
+    Nodes,
+    HAS_TURN.is(true),
+    "{node} doesn't get the new protocol next{examples}",
+);
 
 /// Before the migration, the addresses in `-C` can belong to controllers that don't exist yet.
 static EXISTS: Condition = applies("to nodes that exist already", |view, node| {
@@ -97,8 +131,8 @@ pub(crate) const PROTOCOL_RAISED: Check = check(Definition {
     passed: "{node} uses the protocol of Kafka 3.9",
     failed: "{node} still uses the protocol of the old release",
     unknown: "can't read inter.broker.protocol.version of {node}",
-    because: "The migration to KRaft needs the protocol of Kafka 3.9. Until then, you can roll \
-        back to the old release.",
+    because: "The controllers begin with the protocol of the brokers, and an old one lacks features of KRaft. Until \
+        you raise it, you can roll back to the old release.",
     source: "KafkaConfig.scala",
     manual_steps: &[BROKER_CONFIGURATION],
     remedy: Remedy::new(
@@ -111,8 +145,7 @@ pub(crate) const PROTOCOL_RAISED: Check = check(Definition {
     .irreversible()
     .when(When::Soaked),
 })
-.start_excuses(Excuse::Doubt)
-.when(&ALL_UPGRADED);
+.start_excuses(Excuse::Doubt);
 
 static ALL_UPGRADED: Condition = applies("once all brokers run Kafka 3.9", |view, _| all_run_3_9(view));
 

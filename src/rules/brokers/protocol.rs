@@ -329,11 +329,41 @@ pub(crate) fn has_misunderstood_protocol(view: &ClusterView<'_>) -> Truth {
 
 /// Whether a ZooKeeper broker uses the protocol of 3.9. KRaft brokers have none.
 pub const SPEAKS_3_9: Signal<bool> = signal("protocol of Kafka 3.9", |view, subject| {
+    view.node(subject)?;
     if !uses_zookeeper(view, subject).is_proven() {
         return measured(true, None);
     }
     measured(protocol(view, subject)? >= LAST, None)
 });
+
+/// Whether only the second rolling restart of the upgrade to 3.9 remains. With controllers, the protocol is fixed.
+pub(crate) fn keeps_old_protocol(view: &ClusterView<'_>) -> bool {
+    let is_old = |id| SPEAKS_3_9.truth(view, Subject::Broker(id)).is_ruled_out();
+    view.phase() == Phase::OnZookeeper
+        && all_run_3_9(view).is_ok_and(|it| it.value)
+        && view.known_brokers.iter().copied().any(is_old)
+}
+
+/// Whether the question is about that restart. It can't be undone, so a loop only continues what a person has begun, and
+/// a file must ask for it.
+pub(crate) fn raises_protocol(view: &ClusterView<'_>) -> bool {
+    let brokers = || view.known_brokers.iter().copied().map(Subject::Broker);
+    let has_old_release = brokers().any(|it| release(view, it).is_ok_and(|it| it.minor() < LAST));
+    if has_old_release || view.phase() != Phase::OnZookeeper {
+        return false;
+    }
+    let protocols = Vec::from_iter(brokers().filter_map(|it| protocol(view, it).ok()));
+    let has_begun = protocols.iter().any(|it| *it < LAST) && protocols.iter().any(|it| *it >= LAST);
+    has_begun
+        || match NextFile::of_question(view) {
+            Some(file) if file.settings.has(PROTOCOL_VERSION) => {
+                file.settings.value(PROTOCOL_VERSION).and_then(releases::minor) >= Some(LAST)
+                    && protocols.iter().any(|it| *it < LAST)
+            }
+            Some(_) => keeps_old_protocol(view),
+            None => keeps_old_protocol(view) && !view.declared.needs_next,
+        }
+}
 
 /// The newest release with ZooKeeper.
 const LAST: Minor = (3, 9);
