@@ -20,15 +20,18 @@ use crate::framework::question::QuestionKind;
 use crate::probe::ContentPlan;
 use crate::questions::health::cluster::health_coverage;
 use crate::questions::migration::clean_up::CLEAN_UP;
+use crate::questions::migration::prerequisites::{
+    LOG_DIRS_SUPPORTED, ONE_PROTOCOL, PROTOCOL_IS_NEW_ENOUGH, RELEASE_KEEPS_ALL, RELEASE_MIGRATES,
+};
 use crate::questions::migration::roadmap::Planner;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::migration::stages::brokers_in_migration::ENTER_MIGRATION;
 use crate::questions::migration::stages::quorum_provisioned::PROVISION_QUORUM;
 use crate::questions::rollback::advice::OUTLINE;
 use crate::report::action::Action;
-use crate::report::roadmap::Roadmap;
+use crate::report::roadmap::{PlannedStep, Roadmap};
 use crate::report::summary::{Clause, Label, Summary};
-use crate::report::{FindingStatus, Report, Verdict};
+use crate::report::{FindingStatus, Problem, Report, Verdict};
 use crate::rules::lasting::lasting_checks;
 use crate::rules::migration::reversibility::{Rollback, rollback};
 use crate::rules::prelude::*;
@@ -157,6 +160,23 @@ struct PlanInquiry {
     is_over: bool,
 }
 
+impl PlanInquiry {
+    fn upgrades(&self) -> bool {
+        self.roadmap.steps.iter().any(PlannedStep::is_upgrade)
+    }
+}
+
+fn is_repaired_by_upgrade(problem: &Problem) -> bool {
+    let checks = [
+        RELEASE_MIGRATES,
+        RELEASE_KEEPS_ALL,
+        PROTOCOL_IS_NEW_ENOUGH,
+        LOG_DIRS_SUPPORTED,
+        ONE_PROTOCOL,
+    ];
+    checks.iter().any(|check| problem.check == Some(check.id))
+}
+
 impl Inquiry for PlanInquiry {
     fn judge(&self, case: &Case<'_>) -> Judgement {
         let verdict = match verdict(&case.results) {
@@ -164,7 +184,11 @@ impl Inquiry for PlanInquiry {
             Verdict::Complete if self.roadmap.steps.is_empty() => Verdict::Unknown,
             verdict => verdict,
         };
-        case.judge(verdict, &case.results)
+        let mut judgement = case.judge(verdict, &case.results);
+        judgement
+            .problems
+            .sort_by_key(|it| self.upgrades() && is_repaired_by_upgrade(it));
+        judgement
     }
 
     fn summarize(&self, case: &Case<'_>, judgement: &Judgement) -> Summary {
@@ -177,7 +201,14 @@ impl Inquiry for PlanInquiry {
                 None,
                 Clause::new("nothing remains, because this cluster runs KRaft without ZooKeeper"),
             ),
+            Verdict::Complete if self.upgrades() => {
+                ready("no check finds an obstacle, but the upgrade to 3.9 isn't complete")
+            }
             Verdict::Complete => ready("no check finds an obstacle to the migration"),
+            _ if self.upgrades() && judgement.problems.iter().all(is_repaired_by_upgrade) => Summary::new(
+                Some(Label::Position("Upgrade first".to_owned())),
+                Clause::new("the migration needs Kafka 3.9, and no check finds another obstacle"),
+            ),
             verdict => {
                 let clause = first_clause(&judgement.problems)
                     .unwrap_or_else(|| Clause::new("the stage of the migration is unknown"));

@@ -1,13 +1,30 @@
 //! The sentences of `plan`, which the terminal and the ticket share.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use crate::facts::subject::{Subject, ranges};
 use crate::render::layout::{counted, format_duration, list};
 use crate::report::roadmap::{NeededConnection, PlannedStep, Roadmap};
 
-pub(crate) const POINT_OF_NO_RETURN: &str =
-    "Point of no return: after the first restart of this step, the cluster can't go back to ZooKeeper.";
+/// The length of a soak period in a ticket, unless the settings have one.
+pub(crate) const USUAL_SOAK: Duration = Duration::from_hours(72);
+
+/// What a step that can't be undone ends.
+pub(crate) fn way_back(step: &PlannedStep) -> &'static str {
+    if step.is_upgrade() {
+        "go back to the old release"
+    } else {
+        "go back to ZooKeeper"
+    }
+}
+
+pub(crate) fn point_of_no_return(step: &PlannedStep) -> String {
+    format!(
+        "Point of no return: after the first restart of this step, the cluster can't {}.",
+        way_back(step)
+    )
+}
 
 pub(crate) fn effort(restarts: usize, rounds: usize) -> String {
     match restarts {
@@ -20,12 +37,28 @@ pub(crate) fn effort(restarts: usize, rounds: usize) -> String {
 pub(crate) fn total(roadmap: &Roadmap) -> String {
     let steps = counted(roadmap.steps.len(), "step");
     let restarts = counted(roadmap.restarts(), "restart");
-    let time = roadmap
-        .duration()
-        .map(|time| format!(", which take {} without the soak period", format_duration(time)));
+    let rounds = counted(roadmap.rounds(), "round");
+    let periods = roadmap.points_of_no_return().count();
+    let length = roadmap.soak.unwrap_or(USUAL_SOAK);
+    let soaking = (periods > 0).then(|| {
+        format!(
+            ", and {} of {}",
+            counted(periods, "soak period"),
+            format_duration(length)
+        )
+    });
+    let waiting = length.saturating_mul(u32::try_from(periods).unwrap_or(u32::MAX));
+    let time = roadmap.duration().map(|time| {
+        let whole = time.saturating_add(waiting);
+        format!(
+            " The restarts take {}, and everything {}.",
+            format_duration(time),
+            format_duration(whole)
+        )
+    });
     format!(
-        "Total: {steps} with {restarts} in {}{}.",
-        counted(roadmap.rounds(), "round"),
+        "Total: {steps} with {restarts} in {rounds}{}.{}",
+        soaking.unwrap_or_default(),
         time.unwrap_or_default()
     )
 }

@@ -30,6 +30,8 @@ pub struct Roadmap {
 pub struct PlannedStep {
     /// The name of its gate.
     pub id: &'static str,
+    /// As in the guide, whichever steps remain. The upgrade has letters.
+    pub number: &'static str,
     /// The title begins with a verb.
     pub title: &'static str,
     /// Empty for controllers that aren't configured yet.
@@ -62,6 +64,12 @@ pub struct NeededConnection {
     pub permission: Option<&'static str>,
 }
 
+impl PlannedStep {
+    pub fn is_upgrade(&self) -> bool {
+        self.before.release.is_some()
+    }
+}
+
 impl Roadmap {
     pub fn restarts(&self) -> usize {
         self.steps.iter().map(|step| step.restarts).sum()
@@ -71,7 +79,15 @@ impl Roadmap {
         self.steps.iter().map(|step| step.rounds).sum()
     }
 
-    /// How long all rounds take, without the soak period.
+    /// The steps that can't be undone, and follow a soak period.
+    pub fn points_of_no_return(&self) -> impl Iterator<Item = &PlannedStep> {
+        let is_too_late = self.back_out.is_empty();
+        self.steps
+            .iter()
+            .filter(move |step| step.rollback_restarts.is_none() && !is_too_late)
+    }
+
+    /// How long all rounds take, without the soak periods.
     pub fn duration(&self) -> Option<Duration> {
         self.restart_time?.checked_mul(self.rounds().try_into().ok()?)
     }

@@ -23,6 +23,7 @@ use crate::questions::upgrade::to_kafka_3_9::PROTOCOL_RAISED;
 use crate::report::action::Action;
 use crate::report::roadmap::{NeededConnection, PlannedStep};
 use crate::report::{FindingStatus, InterruptedTopics};
+use crate::rules::brokers::protocol::{SPEAKS_3_9, keeps_old_protocol};
 use crate::rules::prelude::*;
 use crate::rules::restarts::interruptions::Interruptions;
 use crate::rules::security::rights::{Grant, Holder, grant};
@@ -60,7 +61,7 @@ impl<'a> Planner<'a> {
                 .iter()
                 .any(|it| evaluate_subject(check, &view, *it).finding.status == FindingStatus::Blocked)
         };
-        if is_new && [&RELEASE_MIGRATES, &RELEASE_KEEPS_ALL].into_iter().any(is_too_old) {
+        if is_new && [&RELEASE_MIGRATES, &RELEASE_KEEPS_ALL].into_iter().any(is_too_old) || keeps_old_protocol(&view) {
             view.proposal.upgrade_to = "3.9".parse().ok();
         }
         let file = is_new
@@ -84,7 +85,10 @@ impl<'a> Planner<'a> {
         if !self.view.any_response() {
             return Vec::new();
         }
-        let mut steps: Vec<PlannedStep> = self.upgrade().into_iter().chain(self.provision()).collect();
+        let mut steps: Vec<PlannedStep> = [self.install(), self.raise_protocol(), self.provision()]
+            .into_iter()
+            .flatten()
+            .collect();
         let joining = self.due(&BROKER_IN_MIGRATION, !steps.is_empty());
         steps.extend(joining.map(|brokers| self.enter_migration(&brokers)));
         let moving = self.due(&BROKER_RUNS_KRAFT, !steps.is_empty());
@@ -105,35 +109,43 @@ impl<'a> Planner<'a> {
         remains.then(|| results.iter().map(|result| result.finding.subject).collect())
     }
 
-    /// Every broker restarts for the new release, and again for the new protocol.
-    fn upgrade(&mut self) -> Option<PlannedStep> {
-        let to = Some(self.view.proposal.upgrade_to?);
-        let query = GateQuery::new(
-            &UPGRADE,
-            &Arguments {
-                to,
-                ..Arguments::default()
-            },
-            self.snapshot,
-        );
-        let mut actions = (UPGRADE.actions)(&query);
+    fn install(&mut self) -> Option<PlannedStep> {
+        let to = self
+            .view
+            .proposal
+            .upgrade_to
+            .filter(|_| !keeps_old_protocol(&self.view))?;
+        let arguments = Arguments {
+            to: Some(to),
+            ..Arguments::default()
+        };
+        let actions = (UPGRADE.actions)(&GateQuery::new(&UPGRADE, &arguments, self.snapshot));
         let installing: Vec<Subject> = actions.iter().flat_map(|action| action.nodes.clone()).collect();
-        actions.push(Action::new(&PROTOCOL_RAISED.remedy, &self.brokers, &self.view));
-        let install = self.roll(&UPGRADE, &installing, None);
-        let raise = self.roll(&UPGRADE, &self.brokers.clone(), None);
         Some(PlannedStep {
+            number: "A",
             title: "Upgrade the brokers to Kafka 3.9",
             actions,
-            before: Question {
-                release: to,
-                ..raise.before
-            },
-            restarts: install.restarts + raise.restarts,
-            rounds: install.rounds + raise.rounds,
-            schedule: [install.schedule, raise.schedule].concat(),
-            rollback_restarts: Some(0),
-            ..raise
+            rollback_restarts: Some(self.brokers.len()),
+            ..self.roll_upgrade(&installing)
         })
+    }
+
+    fn raise_protocol(&mut self) -> Option<PlannedStep> {
+        self.view.proposal.upgrade_to?;
+        let mut due = self.brokers.clone();
+        due.retain(|broker| !SPEAKS_3_9.truth(&self.view, *broker).is_proven());
+        Some(PlannedStep {
+            number: "B",
+            title: "Raise the protocol to 3.9",
+            actions: vec![Action::new(&PROTOCOL_RAISED.remedy, &due, &self.view)],
+            ..self.roll_upgrade(&due)
+        })
+    }
+
+    fn roll_upgrade(&mut self, brokers: &[Subject]) -> PlannedStep {
+        let mut step = self.roll(&UPGRADE, brokers, None);
+        step.before.release = self.view.proposal.upgrade_to;
+        step
     }
 
     fn provision(&self) -> Option<PlannedStep> {
@@ -142,6 +154,7 @@ impl<'a> Planner<'a> {
         let nodes = actions.iter().flat_map(|action| action.nodes.clone()).collect();
         let step = unplanned(&gates::QUORUM_PROVISIONED, nodes);
         Some(PlannedStep {
+            number: "1",
             title: "Set up the controllers",
             actions,
             rollback_restarts: Some(0),
@@ -157,6 +170,7 @@ impl<'a> Planner<'a> {
         });
         let rollback_restarts = Some(self.brokers.len());
         PlannedStep {
+            number: "2",
             title: "Restart the brokers in migration mode",
             actions,
             rollback_restarts,
@@ -170,6 +184,7 @@ impl<'a> Planner<'a> {
         let actions = self.actions(&BROKER_RUNS_KRAFT.remedy, brokers, move_to_kraft);
         let rollback_restarts = Some(2 * self.brokers.len());
         PlannedStep {
+            number: "3",
             title: "Restart the brokers in KRaft mode",
             actions,
             rollback_restarts,
@@ -207,6 +222,7 @@ impl<'a> Planner<'a> {
         };
         let step = unplanned(&gates::FINALIZED, nodes);
         PlannedStep {
+            number: "4",
             title: "Finalize the migration",
             actions,
             restarts,
@@ -366,6 +382,7 @@ fn unplanned(gate: &'static Gate, nodes: Vec<Subject>) -> PlannedStep {
     let is_rolling_stage = gate.stage.is_some() && !gate.starts_controllers;
     PlannedStep {
         id: gate.name(),
+        number: "",
         title: "",
         nodes,
         actions: Vec::new(),

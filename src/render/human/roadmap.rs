@@ -6,7 +6,7 @@ use crate::render::advice::Wording;
 use crate::render::human::actions::{all_instructions, next};
 use crate::render::human::{Text, describe};
 use crate::render::roadmap::{
-    POINT_OF_NO_RETURN, changed_names, details, effort, interruptions, nodes, rollback, soak, total,
+    changed_names, details, effort, interruptions, nodes, point_of_no_return, rollback, soak, total,
 };
 use crate::report::roadmap::Roadmap;
 use crate::report::{Problem, Report};
@@ -40,14 +40,14 @@ pub(super) fn steps(text: &mut Text, roadmap: &Roadmap, wording: Wording<'_>, st
         return clean_up(text, roadmap, "Clean up, unless you have done so:");
     }
     text.text.push('\n');
-    for (number, step) in (1..).zip(&roadmap.steps) {
+    for step in &roadmap.steps {
         let is_final = step.rollback_restarts.is_none();
         if is_final {
             text.line("   ", &soak(roadmap));
         }
         let effort = effort(step.restarts, step.rounds);
         text.line(
-            &format!("{number}. "),
+            &format!("{}. ", step.number),
             &format!("{}: {} ({effort}, gate {}).", step.title, nodes(&step.nodes), step.id),
         );
         if style.times {
@@ -59,7 +59,7 @@ pub(super) fn steps(text: &mut Text, roadmap: &Roadmap, wording: Wording<'_>, st
             text.line("   ", &format!("Interrupted topics: {topics}."));
         }
         if is_final {
-            text.line("   ", POINT_OF_NO_RETURN);
+            text.line("   ", &point_of_no_return(step));
         } else if step.rollback_restarts != Some(0) {
             text.line("   ", &format!("A rollback then needs {}.", rollback(step)));
         }

@@ -22,6 +22,7 @@ pub(super) fn roadmap<'a>(roadmap: &'a Roadmap, wording: Wording<'a>) -> impl Se
 fn step<'a>(step: &'a PlannedStep, wording: Wording<'a>) -> impl Serialize {
     object! {
         id: step.id,
+        number: step.number,
         title: step.title,
         nodes: &step.nodes,
         before: wording.tools.ask(&step.before),

@@ -8,12 +8,14 @@ use crate::questions::migration::soak::USUAL_PROOF;
 use crate::render::advice::Wording;
 use crate::render::layout::{counted, format_duration};
 use crate::render::markdown::{Page, actions};
-use crate::render::roadmap::{POINT_OF_NO_RETURN, interruptions, nodes, rollback, total};
+use crate::render::roadmap::{USUAL_SOAK, interruptions, nodes, point_of_no_return, rollback, total, way_back};
 use crate::report::Report;
+use crate::report::action::Action;
 use crate::report::roadmap::{PlannedStep, Roadmap};
 use crate::text::shell;
 
 const BEFORE: &str = "before.json";
+const CHECK_FILE: [&str; 3] = ["--server-properties", "NEW_FILE", "--wait"];
 const WRITE_FILE: [&str; 5] = ["--server-properties", "FILE", "-o", "properties=NEW_FILE", "--wait"];
 
 pub(super) fn write(page: &mut Page, roadmap: &Roadmap, report: &Report) {
@@ -39,7 +41,7 @@ pub(super) fn write(page: &mut Page, roadmap: &Roadmap, report: &Report) {
     }
     if !roadmap.steps.is_empty() {
         impact(page, roadmap);
-        point_of_no_return(page, roadmap);
+        points_of_no_return(page, roadmap);
         watch::when_to_abort(page);
         back_out(page, roadmap);
         watch::expected_alerts(page);
@@ -60,9 +62,9 @@ fn impact(page: &mut Page, roadmap: &Roadmap) {
         "The metadata of the cluster moves from ZooKeeper to KRaft controllers. The records stay \
          on the brokers. During each restart of a broker, its clients switch to other brokers.",
     );
-    let row = |(number, step): (usize, &PlannedStep)| {
+    let row = |step: &PlannedStep| {
         [
-            format!("{number}. {}", step.title),
+            format!("{}. {}", step.number, step.title),
             nodes(&step.nodes),
             step.restarts.to_string(),
             step.rounds.to_string(),
@@ -79,7 +81,7 @@ fn impact(page: &mut Page, roadmap: &Roadmap) {
             "interrupted topics",
             "back-out after this step",
         ],
-        (1..).zip(&roadmap.steps).map(row),
+        roadmap.steps.iter().map(row),
     );
     page.paragraph(&total(roadmap));
     if roadmap.duration().is_none() {
@@ -89,22 +91,25 @@ fn impact(page: &mut Page, roadmap: &Roadmap) {
     }
 }
 
-fn point_of_no_return(page: &mut Page, roadmap: &Roadmap) {
-    if roadmap.back_out.is_empty() {
-        return;
+fn points_of_no_return(page: &mut Page, roadmap: &Roadmap) {
+    if roadmap.points_of_no_return().next().is_some() {
+        page.heading(2, "Point of no return");
     }
-    page.heading(2, "Point of no return");
-    page.paragraph(&format!(
-        "The first restart of step {} can't be undone. Before it, the cluster runs on KRaft for a soak period of {}.",
-        roadmap.steps.len(),
-        soak_period(roadmap)
-    ));
+    for step in roadmap.points_of_no_return() {
+        page.paragraph(&format!(
+            "After the first restart of step {}, the cluster can't {}. Before it, there is a soak period of {}.",
+            step.number,
+            way_back(step),
+            soak_period(roadmap)
+        ));
+    }
 }
 
 fn soak_period(roadmap: &Roadmap) -> String {
+    let hours = || format!("{}h", USUAL_SOAK.as_secs() / 3_600);
     roadmap
         .soak
-        .map_or_else(|| "72h".to_owned(), |soak| format_duration(soak).replace(' ', ""))
+        .map_or_else(hours, |soak| format_duration(soak).replace(' ', ""))
 }
 
 fn preparation(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
@@ -153,9 +158,17 @@ fn steps(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
     page.paragraph("Or let roll.sh take all nodes through a step. Setup in docs/loop.md defines the variable restart.");
     let period = soak_period(roadmap);
     let after_soak = ["--since", USUAL_PROOF, "--soak", &period];
-    for (number, step) in (1..).zip(&roadmap.steps) {
+    for step in &roadmap.steps {
         let is_final = step.rollback_restarts.is_none();
-        let needs_soak = is_final && !roadmap.back_out.is_empty();
+        let needs_soak = is_final && !step.is_upgrade() && !roadmap.back_out.is_empty();
+        if is_final && step.is_upgrade() {
+            page.heading(3, "Soak period of the upgrade");
+            let task = format!(
+                "Let the brokers run for {period}, while you can still {}.",
+                way_back(step)
+            );
+            page.tasks([(task, None)]);
+        }
         if needs_soak {
             page.heading(3, "Soak period");
             page.tasks([
@@ -173,16 +186,21 @@ fn steps(page: &mut Page, roadmap: &Roadmap, wording: Wording<'_>) {
                 ),
             ]);
         }
-        page.heading(3, &format!("Step {number}: {}", step.title));
+        page.heading(3, &format!("Step {}: {}", step.number, step.title));
         if is_final {
-            page.paragraph(POINT_OF_NO_RETURN);
+            page.paragraph(&point_of_no_return(step));
         }
         write_step(page, step, if needs_soak { &after_soak } else { &[] }, wording);
     }
 }
 
 fn write_step(page: &mut Page, step: &PlannedStep, flags: &[&str], wording: Wording<'_>) {
-    actions::write(page, &step.actions, wording);
+    // The routine below has the gate, with all its flags.
+    let without_gate = |action: &Action| Action {
+        only_if: None,
+        ..action.clone()
+    };
+    actions::write(page, &Vec::from_iter(step.actions.iter().map(without_gate)), wording);
     if !step.schedule.is_empty() {
         page.table(
             ["round", "nodes"],
@@ -199,18 +217,22 @@ fn write_step(page: &mut Page, step: &PlannedStep, flags: &[&str], wording: Word
             wording,
         )]
     } else {
+        // No gate writes a line that ends the way back to the old release, unless a broker already has it.
+        let (task, file) = if step.is_upgrade() && step.rollback_restarts.is_none() {
+            (
+                "On the host of each node, put that line into a copy of its file. Before its restart:",
+                &CHECK_FILE[..],
+            )
+        } else {
+            ("On the host of each node, before its restart:", &WRITE_FILE[..])
+        };
         vec![
-            ask(
-                "On the host of each node, before its restart:",
-                &step.before,
-                &[flags, &WRITE_FILE].concat(),
-                wording,
-            ),
+            ask(task, &step.before, &[flags, file].concat(), wording),
             ask("After its restart:", &step.after, &["--wait"], wording),
         ]
     };
     page.list("- ", routine);
-    if step.restarts > 0 && step.before.release.is_none() {
+    if step.restarts > 0 && !step.is_upgrade() {
         loop_of(page, &of_cluster(&step.before), flags, wording);
     }
     page.tasks([ask(

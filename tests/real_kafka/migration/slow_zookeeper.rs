@@ -7,7 +7,7 @@ use support::distance::relay;
 use crate::harness::answers::ids;
 use crate::harness::binary::kraft_check;
 use crate::harness::polling::require;
-use crate::harness::two_brokers::{CONTROLLER, TwoBrokers};
+use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers};
 
 #[test]
 #[ignore = "a further migration, so only the release tier runs it"]
@@ -15,8 +15,12 @@ fn wait_outlasts_the_comparison_after_the_migration_and_after_an_election() {
     let mut cluster = TwoBrokers::on_zookeeper("slow-zookeeper");
     let topics = (0..200).map(|number| (format!("topic-{number}"), vec![vec![1, 2]], None));
     cluster.lab.create_topics(&Vec::from_iter(topics));
-    let distant = relay(cluster.zookeeper, Duration::from_millis(120));
-    cluster.provision(&[CONTROLLER], &format!("zookeeper.connect={distant}"));
+    let distant = relay(cluster.zookeeper, Duration::from_millis(100));
+    let line = format!("zookeeper.connect={distant}");
+    for id in BROKERS {
+        cluster.lab.append(id, &line);
+    }
+    cluster.provision(&[CONTROLLER], &line);
     cluster.enter_migration_mode();
     cluster.await_migration();
     outlast_comparison(&cluster);

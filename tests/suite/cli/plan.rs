@@ -72,7 +72,7 @@ fn summary_fits_on_a_screen_and_has_a_time_only_on_request() {
     let summary = held.host.run(&[], "plan").stdout;
     let wrapped: usize = summary.lines().map(|line| line.len().div_ceil(72).max(1)).sum();
     assert!(
-        wrapped <= 40 && summary.contains("Total: 4 steps with 103 restarts in 103 rounds.\n"),
+        wrapped <= 40 && summary.contains("Total: 4 steps with 103 restarts in 103 rounds, and 1 soak period of 3d.\n"),
         "{summary}"
     );
     let timed = held.ask("plan --at-once 5 --restart-time 2m")["plan"].clone();
