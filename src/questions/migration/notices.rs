@@ -2,12 +2,30 @@
 
 use crate::facts::releases::has_confluent_level;
 use crate::kafka::model::STATIC_BROKER_CONFIG;
+use crate::rules::brokers::protocol::{keeps_old_protocol, protocol_in_use};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, CLUSTER_ID_ON_DISK};
 use crate::rules::prelude::*;
 use crate::rules::settings::changes::{ENCODER_SECRET, EXIT_WITH_OTHER_SECRET};
 use crate::rules::settings::controllers::broker_settings;
 use crate::rules::settings::reported::{broker_configs, configs};
+
+pub(crate) const OLD_PROTOCOL: Notice = Notice {
+    id: "old-protocol",
+    bearing: Bearing::Effect,
+    find: |view, _| match protocol_in_use(view).filter(|_| keeps_old_protocol(view)) {
+        Some(version) => warn(format!(
+            "the brokers still use the protocol of {version}, and KRaft keeps it until you have finalized the \
+             migration. To raise it first, ask kraft-check gate upgrade 3.9"
+        )),
+        None => Vec::new(),
+    },
+    meaning: "The controllers begin with the inter.broker.protocol.version of the brokers as their metadata.version. \
+        Below 3.7, they don't register, so Kafka's tools can't query them, and kraft-check sees fewer of their settings.",
+    manual_steps: &[BROKER_CONFIGURATION],
+    advice: "Raise the protocol before you format the controllers, unless you must be able to go back to the old release.",
+    documentation: documentation::UPGRADE,
+};
 
 pub(crate) const CONTROLLERS_NOT_CHECKED: Notice = Notice {
     id: "controllers-not-checked",

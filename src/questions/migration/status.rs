@@ -23,6 +23,7 @@ use crate::facts::control::{all_running_without_flag, is_controlled_by};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{BROKER_MODE, all_in_mode};
 use crate::facts::outages::{Outage, outages};
+use crate::framework::question::QuestionKind;
 use crate::probe::snapshot::Depth;
 use crate::questions::cold_start;
 use crate::questions::health::cluster::health_coverage;
@@ -30,6 +31,7 @@ use crate::questions::migration::clean_up::STOP_ZOOKEEPER;
 use crate::questions::migration::direction::{forward_or_back, way_out};
 use crate::questions::migration::next_step::{steps_towards, with_stages};
 use crate::questions::migration::position::{last_started, stage_status, stage_status_from};
+use crate::questions::migration::prerequisites::RELEASE_KEEPS_ALL;
 use crate::questions::migration::slow_stage::slow_stage;
 use crate::questions::migration::stages::finalized::FINALIZED;
 use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
@@ -39,8 +41,9 @@ use crate::questions::migration::status_file::FileDiagnosis;
 use crate::report::action::Action;
 use crate::report::summary::{Clause, Label, Summary};
 use crate::report::{FindingStatus, Position, Problem, Reach, Report, StageStatus, Verdict};
-use crate::rules::brokers::protocol::release_to_replace;
+use crate::rules::brokers::protocol::{keeps_old_protocol, release_to_replace};
 use crate::rules::lasting::lasting_checks;
+use crate::rules::migration::remedies::UPGRADE_BROKERS;
 use crate::rules::migration::reversibility::CONTROLLER_KEEPS_FLAG;
 use crate::rules::prelude::*;
 use crate::rules::quorum::releases::RUNS_KAFKA_4;
@@ -52,6 +55,15 @@ pub(crate) const CONTINUE_FINALIZING: Remedy = Remedy::new(
 )
 .refers_to(|_| Question::gate("finalized"))
 .when(When::Finalizing);
+
+const COMPLETE_UPGRADE: Remedy =
+    UPGRADE_BROKERS.worded("Complete the upgrade: the brokers still use an old protocol ({question}).");
+
+const ASK_PLAN: Remedy = UPGRADE_BROKERS
+    .worded(
+        "Upgrade the brokers to Kafka 3.9 first, unless {question} shows that this release can migrate your metadata.",
+    )
+    .refers_to(|_| Question::new(QuestionKind::Plan));
 
 /// The report includes the health checks if the snapshot is deep enough.
 pub fn status(snapshot: &Snapshot, slow_after: Option<Duration>) -> Report {
@@ -291,7 +303,7 @@ impl Status<'_> {
     /// The advice for a cluster without problems: how to continue the migration.
     fn next_steps(&self) -> Vec<Action> {
         match self.place {
-            MigrationPlace::NotStarted => vec![provision_hint(&self.evaluator.view)],
+            MigrationPlace::NotStarted => vec![first_step(self.evaluator)],
             MigrationPlace::OnKraft => Vec::new(),
             MigrationPlace::In(_) | MigrationPlace::Unknown => match self.stage_to_reach() {
                 Some(stage) => steps_towards(stage, &self.besides, &[], self.evaluator),
@@ -385,6 +397,17 @@ impl Inquiry for Status<'_> {
         let mut actions = forward_or_back(actions, case.view());
         actions.extend(way_out(&actions, &judgement.problems, case.view()));
         actions
+    }
+}
+
+/// The same step with which `plan` begins. Whether an old release can migrate depends on content that only `plan` reads.
+fn first_step(evaluator: &Evaluator<'_>) -> Action {
+    let view = &evaluator.view;
+    match evaluator.verdict([&RELEASE_KEEPS_ALL]) {
+        _ if keeps_old_protocol(view) => Action::plain(&COMPLETE_UPGRADE),
+        Verdict::Blocked => Action::plain(&UPGRADE_BROKERS),
+        Verdict::Unknown if view.any_response() && release_to_replace(view).is_none() => Action::plain(&ASK_PLAN),
+        _ => provision_hint(view),
     }
 }
 

@@ -3,7 +3,7 @@
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::questions::migration::conditions::{CONTROLLERS_CONFIGURED, MIGRATION_UNFINISHED};
-use crate::questions::migration::notices::BROKER_ID_GENERATED;
+use crate::questions::migration::notices::{BROKER_ID_GENERATED, OLD_PROTOCOL};
 use crate::questions::migration::prerequisites::{
     LOG_DIRS_SUPPORTED, ONE_PROTOCOL, PROTOCOL_IS_NEW_ENOUGH, RELEASE_KEEPS_ALL, RELEASE_MIGRATES,
 };
@@ -158,6 +158,7 @@ pub static PROVISION_QUORUM: Step = Step {
     ],
     notices: &[
         TEMPORARY_METADATA,
+        OLD_PROTOCOL,
         BROKER_ID_GENERATED,
         CONTROLLER_USES_OTHER_LISTENER,
         MIGRATION_ZNODE_NOT_CHECKED,
