@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use crate::engine::advice::rounds::Rounds;
 use crate::engine::gate::{Gate, GateQuery, Parameter, Steps};
 use crate::facts::brokers::zookeeper_controller;
+use crate::facts::proposal::Stop;
+use crate::facts::releases::metadata_version;
 use crate::framework::step::Queue;
+use crate::kafka::releases::metadata_version::level;
 use crate::probe::snapshot::Incarnation;
 use crate::questions::restart::{self, ELECT_PREFERRED};
 use crate::report::action::Action;
@@ -145,16 +148,37 @@ const NODE_RESTARTED: Check = check(Definition {
 });
 
 const UNRECORDED: Signal<u64> = signal("number of nodes that the snapshot lacks", |view, _| {
-    let mut nodes = all_nodes(view);
-    nodes.retain(|it| {
-        takes_part(view, *it)
-            && view.node(*it).is_ok()
-            && it
-                .id()
-                .is_some_and(|id| !view.declared.former_processes.contains_key(&id))
-    });
-    Ok(Measurement::count(&nodes, None))
+    Ok(Measurement::count(&unrecorded(view), None))
 });
+
+/// With `--any-order`, no other node decides the turn of the one in the question.
+fn unrecorded(view: &ClusterView<'_>) -> Vec<Subject> {
+    let matters = |id| match &view.proposal.stop {
+        Stop::Together(asked) if view.declared.any_order => asked.contains(&id),
+        _ => true,
+    };
+    let is_unrecorded = |id| matters(id) && !view.declared.former_processes.contains_key(&id);
+    let mut nodes = all_nodes(view);
+    nodes.retain(|it| takes_part(view, *it) && view.node(*it).is_ok() && it.id().is_some_and(is_unrecorded));
+    nodes
+}
+
+fn lacks_only_old_controllers(view: &ClusterView<'_>) -> bool {
+    let is_old = metadata_version(view)
+        .zip(level("3.7"))
+        .is_some_and(|(own, first)| own < first);
+    is_old
+        && view.log_shows(|log| log.records.controllers.is_empty()).is_proven()
+        && unrecorded(view)
+            .iter()
+            .all(|node| matches!(node, Subject::Controller(_)))
+}
+
+const SKIP_CONTROLLERS: Remedy = Remedy::new(
+    "record-start",
+    "Leave the controllers out with --skip, and restart each after gate restart NODE. Below metadata.version 3.7, no \
+     snapshot shows their processes.",
+);
 
 const START_KNOWN: Check = check(Definition {
     id: "start-recorded",
@@ -176,7 +200,8 @@ const START_KNOWN: Check = check(Definition {
          metadata log. Or leave these nodes out with --skip, and restart each after gate restart \
          NODE.",
     ),
-});
+})
+.unless(lacks_only_old_controllers, SKIP_CONTROLLERS);
 
 /// Brokers that haven't restarted yet don't count, so an old imbalance doesn't keep the first node waiting.
 const WITHOUT_LEAD: Signal<u64> = signal("number of restarted brokers without their leaders", |view, _| {
