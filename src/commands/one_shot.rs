@@ -15,6 +15,7 @@ use crate::questions::migration::starts::content_for_start;
 use crate::questions::migration::status::status_with_file;
 use crate::questions::migration::status_file::add_log;
 use crate::questions::plan::{Times, content_for_plan, plan};
+use crate::questions::since::with_way_back;
 use crate::questions::wait::event::Listener;
 use crate::report::Report;
 use crate::report::diagnosis::Diagnosis;
@@ -74,7 +75,10 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
     };
     let observation = observe_or_load(&args.probe, needs, None, settings, listener)?;
     let soak = soak::required(&args.probe, None, settings)?;
-    let addendum = addendum(soak.as_ref(), since.as_ref(), &observation.snapshot)?;
+    let mut addendum = addendum(soak.as_ref(), since.as_ref(), &observation.snapshot)?;
+    if since.is_some() {
+        addendum = with_way_back(addendum, &observation.snapshot);
+    }
     let mut report = status_with_file(
         &observation.snapshot.without_ignored_topics(),
         file.as_ref().map(|(_, node)| *node),

@@ -12,7 +12,7 @@ use crate::facts::view::earlier;
 use crate::report::FindingStatus;
 use crate::report::comparison::{Comparison, Counterpart};
 use crate::report::text::format_age;
-use crate::rules::content::with_recording;
+use crate::rules::content::{with_recording, with_zookeeper};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{REPLICATION, TOPICS_LISTED};
 use crate::rules::migration::attempt::has_migrated_again;
@@ -46,6 +46,17 @@ pub fn changes(recorded: &Snapshot, current: &Snapshot) -> Addendum {
         let status = FindingStatus::Blocked;
         addendum.objections = Objection::of_notice(&METADATA_LOST, status, Loss::Data, advice, view);
     }
+    addendum
+}
+
+/// What a rollback would lose now. Empty unless both ZooKeeper and the controllers have returned their content.
+pub fn with_way_back(mut addendum: Addendum, current: &Snapshot) -> Addendum {
+    let view = &ClusterView::latest(current);
+    let is_dual_write = view.log_shows(|log| log.records.is_dual_write()).is_proven();
+    let content = Some(with_zookeeper(view)).filter(|it| is_dual_write && it.is_ok());
+    addendum
+        .comparisons
+        .extend(content.map(|it| Comparison::new(Counterpart::Zookeeper, it)));
     addendum
 }
 

@@ -56,6 +56,7 @@ impl fmt::Display for Difference<'_> {
 
 pub(crate) struct Comparison<'a> {
     pub(crate) reference: &'a Items,
+    pub(crate) other: &'a Items,
     /// The kinds that ZooKeeper didn't return without a login.
     pub(crate) denied: BTreeSet<Kind>,
     /// The confirmed differences, sorted.
@@ -235,6 +236,7 @@ pub(crate) fn with_zookeeper<'a>(view: &ClusterView<'a>) -> Known<Comparison<'a>
         .partition(|difference| previous.binary_search(difference).is_ok());
     Ok(Comparison {
         reference: &sides.kraft.items,
+        other: &sides.zookeeper.items,
         denied: sides.zookeeper.denied.clone(),
         differences,
         unconfirmed,
@@ -313,10 +315,11 @@ pub(crate) fn with_recording<'a>(recorded: &ClusterView<'a>, current: &ClusterVi
     let (reference, mut denied) = served(recorded).or_else(|failure| unavailable(in_snapshot(&failure.error), None))?;
     let (items, denied_now) = served(current)?;
     denied.extend(denied_now);
-    let mut differences = lacking(&differences(reference, items));
+    let mut differences = differences(reference, items);
     differences.retain(|difference| !denied.contains(&difference.item.kind()));
     Ok(Comparison {
         reference,
+        other: items,
         denied,
         differences,
         unconfirmed: Vec::new(),

@@ -35,12 +35,7 @@ pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
         not_compared: vec!["everything but the names of the topics that the brokers list".to_owned()],
         differences: Vec::new(),
     });
-    let missing = lacking.into_iter().map(|name| Item::Topic(name.clone()).to_string());
-    let missing = missing.map(|item| Difference {
-        kind: Kind::Topics,
-        item,
-        state: State::Missing,
-    });
+    let missing = (lacking.into_iter()).map(|name| Difference::new(&Item::Topic(name.clone()), State::Missing));
     add_new(&mut comparison.differences, missing);
     addendum.comparisons.push(comparison);
     addendum

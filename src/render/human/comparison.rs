@@ -1,10 +1,12 @@
 //! The lines about a comparison with ZooKeeper, or with a snapshot.
 
 use crate::facts::subject::join;
+use crate::probe::snapshot::content::Kind;
 use crate::render::human::{LINES_MAX, Text};
 use crate::render::layout::{counted, counted_with};
-use crate::report::comparison::{Comparison, Counterpart};
+use crate::report::comparison::{Comparison, Counterpart, Difference};
 use crate::rules::content::State;
+use crate::text::names::quoted;
 
 pub(super) fn write(
     text: &mut Text,
@@ -53,12 +55,31 @@ pub(super) fn write(
         ],
         Counterpart::Snapshot => ["  Gone: ", "  Changed: ", "  New: "],
     };
-    for (state, label) in [State::Missing, State::Different, State::Extra].into_iter().zip(labels) {
-        let items: Vec<String> = differences
-            .iter()
-            .filter(|it| it.state == state)
-            .map(|it| it.item.clone())
-            .collect();
-        text.list(label, &items, LINES_MAX);
+    for is_risky in [true, false] {
+        for (state, label) in [State::Missing, State::Different, State::Extra].into_iter().zip(labels) {
+            let group = differences
+                .iter()
+                .filter(|it| it.state == state && it.is_risky == is_risky);
+            text.list(label, &Vec::from_iter(group.map(with_values)), LINES_MAX);
+        }
+    }
+}
+
+fn with_values(difference: &Difference) -> String {
+    let Difference {
+        item, before, after, ..
+    } = difference;
+    // Only the values of topics are our own words.
+    let show = |value: &str| {
+        if difference.kind == Kind::Topics {
+            value.to_owned()
+        } else {
+            quoted(value).into_owned()
+        }
+    };
+    match (before.as_deref().map(show), after.as_deref().map(show)) {
+        (Some(before), Some(after)) => format!("{item}, from {before} to {after}"),
+        (Some(value), None) | (None, Some(value)) => format!("{item} ({value})"),
+        (None, None) => item.clone(),
     }
 }
