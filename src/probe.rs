@@ -91,6 +91,8 @@ pub struct Plan {
     pub all_settings: bool,
     /// Reads the partitions of this broker and their sizes, to plan its removal.
     pub leaving: Option<NodeId>,
+    /// Whether the question is about new controllers, whose absence must not hide a reassignment.
+    pub starts_controllers: bool,
     /// Reads the request metrics of all brokers, as at upgrade depth, and old members of consumer groups.
     pub clients: bool,
     /// Probes only the configured addresses and the leader that they name, and reads neither topics nor the metadata

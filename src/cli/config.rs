@@ -193,6 +193,7 @@ fn live(args: &ProbeArgs, depth: Depth, timeout: (&str, Duration), settings: &Se
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: args.expect_brokers.clone(),
         leaving: None,
         alone: false,

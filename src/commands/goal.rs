@@ -389,6 +389,7 @@ impl Goal {
             all_settings: interruptions || self.is_gate(),
             topic_ids: self.is_gate(),
             leaving: self.leaving_broker(),
+            starts_controllers: self.starts_controllers(),
             ..plan.clone()
         }
     }

@@ -1,6 +1,6 @@
 //! What a start or a restart changes. That follows from the cluster, the node and its next file, whichever gate is asked.
 
-use crate::facts::control::is_controlled_by;
+use crate::facts::control::{follows_brokers, is_controlled_by};
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::mode::{all_in_mode, any_in_mode, reports_kraft};
 use crate::facts::releases::running;
@@ -48,7 +48,8 @@ impl Change {
             Subject::Controller(id) => vec![
                 (
                     Self::BeginsMigration,
-                    completes_quorum(id, view) || view.controller(id).is_err() && next_leader_migrates_again(view),
+                    completes_quorum(id, view)
+                        || view.controller(id).is_err() && (next_leader_migrates_again(view) || comes_last(view)),
                 ),
                 (Self::RewritesZookeeper, rewrites_zookeeper(id, view)),
                 (Self::Finalizes, finalizes(id, view)),
@@ -99,6 +100,11 @@ fn completes_quorum(id: NodeId, view: &ClusterView<'_>) -> bool {
         && view.any_responds(NodeKind::Controller)
         && is_controlled_by(view, Control::Broker).is_proven()
         && all_in_mode(view, BrokerMode::Migration).is_proven()
+}
+
+/// The first gate starts a new controller, and all brokers are waiting for it.
+fn comes_last(view: &ClusterView<'_>) -> bool {
+    view.proposal.is_provisioning() && follows_brokers(view) && all_in_mode(view, BrokerMode::Migration).is_proven()
 }
 
 /// Whether a metadata migration was interrupted, and no controller leads.

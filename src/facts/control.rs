@@ -9,7 +9,8 @@ use crate::facts::values::{BrokerMode, Control, ReportedController, ZkMigrationS
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{DUAL_WRITE_ACTIVE, znodes};
 use crate::facts::{Known, Measurement, Signal, measured, signal, unknown};
-use crate::probe::snapshot::ErrorKind;
+use crate::probe::snapshot::trial::{Directory, DirectoryContent};
+use crate::probe::snapshot::{ErrorKind, NodeKind};
 
 /// `/controller` decides. If ZooKeeper can't be read, the controller id that the brokers report decides.
 pub(crate) fn control(view: &ClusterView<'_>) -> Known<Control> {
@@ -150,5 +151,23 @@ pub(crate) fn all_running_without_flag(view: &ClusterView<'_>) -> Truth {
 pub(crate) fn sets_up_controller(view: &ClusterView<'_>) -> bool {
     let is_new = |node: Subject| matches!(node, Subject::Controller(_)) && view.node(node).is_err();
     view.proposal.file_of.is_some_and(is_new)
-        && (all_running_without_flag(view).is_proven() || is_migrated(view).is_ruled_out())
+        && (all_running_without_flag(view).is_proven() || is_migrated(view).is_ruled_out() || follows_brokers(view))
+}
+
+/// Whether the brokers have got the migration flag first, and the file is that of a controller that has never run. The
+/// last step of a rollback looks the same, but such a controller has no metadata that could undo a change.
+pub(crate) fn follows_brokers(view: &ClusterView<'_>) -> bool {
+    let is_new = |it: &Directory| {
+        !matches!(it.content, DirectoryContent::Obstacle(_)) && it.usage.metadata_bytes.unwrap_or(0) == 0
+    };
+    let host = view
+        .proposal
+        .file_of
+        .and(view.probe.trial.as_ref())
+        .and_then(|it| it.host.as_ref());
+    host.is_some_and(|host| host.directories.iter().all(is_new))
+        && !view.any_responds(NodeKind::Controller)
+        && znodes(view, "/migration").is_ok_and(|(it, _)| it.migration.is_none() && it.controlling_broker().is_some())
+        && any_in_mode(view, BrokerMode::Migration).is_proven()
+        && any_in_mode(view, BrokerMode::Kraft).is_ruled_out()
 }

@@ -35,8 +35,9 @@ pub(super) fn broker<'a>(nodes: &'a Nodes, plan: &Plan) -> Option<&'a Node> {
     // Without a leader, a broker that forwards the request doesn't respond.
     let is_quorum_down = !has_leader(nodes) && nodes.values().any(|node| node.node_kind == NodeKind::Controller);
     let is_leader_hidden = !is_quorum_down && leaders(nodes).next().is_none();
-    // In a rollback, a broker with the migration flag can be the controller. Only a removal is worth waiting for it.
-    let asks_despite_flag = !is_quorum_down || plan.leaving.is_some();
+    // In a rollback, a broker with the migration flag can be the controller. Only a removal or a new controller
+    // is worth waiting for it.
+    let asks_despite_flag = !is_quorum_down || plan.leaving.is_some() || plan.starts_controllers;
     let knows_reassignments = |node: &&Node| match node.role() {
         Some(Role::ZookeeperBroker) => {
             asks_despite_flag || !node.versions().is_some_and(ApiVersions::has_migration_flag)

@@ -88,6 +88,7 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<Scrape> {
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: None,
         leaving: None,
         alone: false,

@@ -20,7 +20,7 @@ use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::probe::snapshot::{Endpoint, ErrorKind, NodeKind};
 use crate::report::action::Action;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
-use crate::rules::migration::remedies::GIVE_UP_CONTROLLERS;
+use crate::rules::migration::remedies::{GIVE_UP_CONTROLLERS, set_up_instead};
 use crate::rules::quorum::metadata_log::METADATA_EXISTS;
 use crate::rules::replicas::lost_disk::{need_their_disks, without_controllers};
 use crate::rules::replicas::outdated::{FORBID_UNCLEAN_ELECTIONS, first_to_start, outdated_brokers, start_later};
@@ -250,6 +250,9 @@ fn choose_direction(outages: &[Outage], view: &ClusterView<'_>) -> Action {
     };
     let controllers: Vec<&Outage> = outages.iter().filter(|outage| is_controller(outage)).collect();
     let mut action = Action::new(remedy, &[], view);
+    action
+        .cautions
+        .extend(view.direction().shows(Sign::ZnodesDeleted).then(set_up_instead));
     let nodes: Vec<Subject> = controllers.iter().filter_map(|outage| outage.node).collect();
     if !nodes.is_empty()
         && action

@@ -32,6 +32,13 @@ pub(crate) const GIVE_UP_CONTROLLERS: Remedy = Remedy::new(
 )
 .refers_to(|_| Question::gate("rollback"));
 
+/// Brokers that have got the migration flag first look like the last step of a rollback.
+pub(crate) fn set_up_instead() -> Caution {
+    let template =
+        "If no controller has ever run, set them up instead: ask {question} on their hosts, with --server-properties.";
+    Caution::repair("set-up-controllers", template).refers_to(Question::gate("quorum-provisioned"))
+}
+
 pub(crate) const ROLL_BACK: Remedy = Remedy::new(
     "roll-back",
     "If you find no repair, you can still roll back to ZooKeeper ({question}).",

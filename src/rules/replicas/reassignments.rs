@@ -1,6 +1,7 @@
 //! No partition is being reassigned.
 
 use crate::facts::brokers::any_on_zookeeper;
+use crate::facts::control::sets_up_controller;
 use crate::facts::migration_state::migration_state;
 use crate::facts::mode::all_without_flag;
 use crate::facts::zookeeper::znodes;
@@ -46,6 +47,7 @@ fn reassignments(view: &ClusterView<'_>) -> SignalResult<u64> {
         Ok(state) if state.value >= ZkMigrationState::Migration => read_either(view),
         Ok(state) if state.upper_bound() < ZkMigrationState::Migration => read_brokers(view),
         Err(_) if !view.has_controllers() || all_without_flag(view).is_proven() => read_brokers(view),
+        Err(_) if view.proposal.is_provisioning() && sets_up_controller(view) => read_brokers(view),
         _ if has_no_zookeeper_broker(view) => read_either(view),
         _ => Ok(worse(read_leader(view)?, read_brokers(view)?)),
     }

@@ -143,6 +143,7 @@ pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: None,
         leaving: None,
         alone: false,

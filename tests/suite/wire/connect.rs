@@ -90,6 +90,7 @@ async fn probe_with_pool(network: &Arc<ConnectionPool>, port: u16) -> Probe {
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: None,
         leaving: None,
         clients: false,

@@ -54,6 +54,7 @@ fn snapshot(scrape: &str) -> Snapshot {
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: None,
         leaving: None,
         clients: false,

@@ -161,6 +161,7 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: None,
         leaving: None,
         clients: false,

@@ -29,6 +29,7 @@ fn plan(brokers: Vec<Address>) -> Plan {
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: None,
         leaving: None,
         alone: false,

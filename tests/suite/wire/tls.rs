@@ -59,6 +59,7 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: None,
         leaving: None,
         clients: false,

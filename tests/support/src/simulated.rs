@@ -233,6 +233,7 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
         all_settings: false,
         topic_ids: false,
         ensemble: false,
+        starts_controllers: false,
         expected_brokers: None,
         leaving: None,
         alone: false,
