@@ -31,6 +31,7 @@ use crate::kafka::security::user;
 use crate::kafka::server_properties::by_name::{ByName, Named};
 use crate::kafka::server_properties::settings::{Line, OVERRIDE, Settings, is_needed, place, split_prefix};
 use crate::kafka::server_properties::variables::VariableFile;
+use crate::text::encoding::BYTE_ORDER_MARK;
 
 /// Real files have a few hundred lines, including their comments.
 const LINES_MAX: usize = 10_000;
@@ -125,6 +126,12 @@ impl ServerProperties {
     /// The same kind of file with other bytes.
     fn with_content(self, bytes: Vec<u8>) -> Result<Self, String> {
         Self::parse_as(self.variable_file.map(|file| file.with_content(&bytes)), bytes)
+    }
+
+    /// Whether a byte order mark hides the setting in the first line from Java.
+    pub(crate) fn loses_first_line(&self) -> bool {
+        let rest = self.bytes.strip_prefix(BYTE_ORDER_MARK);
+        !self.is_of_container() && rest.and_then(<[u8]>::first).is_some_and(u8::is_ascii_alphabetic)
     }
 
     pub fn bytes(&self) -> &[u8] {

@@ -277,6 +277,7 @@ impl Present {
             file.has_user_without_type().then_some(Trait::SuperUserWithoutType),
             (overrides.is_some() || file.is_of_container()).then_some(Trait::OverridesKnown),
             file.is_of_container().then_some(Trait::Container),
+            file.loses_first_line().then_some(Trait::ByteOrderMark),
             file.allows_everyone().then_some(Trait::AllowsEveryone),
             self.is_older_than_start.then_some(Trait::OlderThanStart),
         ];

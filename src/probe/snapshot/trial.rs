@@ -126,6 +126,8 @@ pub enum Trait {
     /// The next file of a stopped node hasn't changed since its last start, and no other file is known to be installed.
     /// Since format 15.
     OlderThanStart,
+    /// Since format 15.
+    ByteOrderMark,
 }
 
 /// A comparison of two files, which includes the values that Kafka hides.

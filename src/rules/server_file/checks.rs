@@ -1,6 +1,7 @@
 //! The checks and warnings about whether a node will work with the file in `--server-properties`.
 
 use crate::facts::assertion::Assertion;
+use crate::probe::snapshot::trial::Trait;
 use crate::rules::commands::{after_format, file_of_question, format_storage};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{DIRECTORY_VERSION, JAAS_FILE, NEW_CONFIGURATION};
@@ -511,6 +512,12 @@ fn repair(view: &ClusterView<'_>, node: Subject, find: FindFlaws) -> ConfigChang
         );
     }
     let mut change = repair_of(with_consequences(file, flaws));
+    if file.trial.traits.contains(&Trait::ByteOrderMark) {
+        let template = "Save the file without its byte order mark, because that hides the first line from Kafka.";
+        change
+            .cautions
+            .insert(0, Caution::repair("remove-byte-order-mark", template));
+    }
     let names = change
         .set
         .keys()
