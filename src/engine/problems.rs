@@ -20,6 +20,7 @@ use crate::facts::course::Leadership;
 use crate::facts::evidence::Source;
 use crate::facts::node::Life;
 use crate::facts::outages::{Outage, lone_rejection};
+use crate::facts::statements::is_given_up;
 use crate::facts::subject::{Subject, count_nodes, join, list, list_processes};
 use crate::facts::users::{nodes_of, own_user_at};
 use crate::facts::values::Phase;
@@ -438,6 +439,11 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
     let Some(kind) = result.error_kind() else {
         return Some(problem);
     };
+    // The usual fix would be to start a broker that a person has given up.
+    let has_given_up = view.known_brokers.iter().any(|id| is_given_up(view, *id));
+    if has_given_up && result.finding.subject.id().is_none() && is_lost_broker(result, view) {
+        return Some(problem);
+    }
     if let Some(node) = slow_node(result, view) {
         return Some(Problem {
             nodes: vec![node],
@@ -462,6 +468,12 @@ pub(crate) fn unknown_problem(result: &CheckResult, outages: &[Outage], view: &C
         fix,
         ..problem.renamed(kind.id())
     })
+}
+
+fn is_lost_broker(result: &CheckResult, view: &ClusterView<'_>) -> bool {
+    let endpoint = result.finding.evidence.as_ref().and_then(|it| it.endpoint.as_ref());
+    let mut brokers = view.probe.nodes_of(NodeKind::Broker);
+    brokers.any(|node| Some(&node.endpoint) == endpoint && Contact::of(node).is_connection_failure())
 }
 
 /// Names the user whom a node has denied a request. The sentence follows one about "this user".
