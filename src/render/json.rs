@@ -33,7 +33,7 @@ pub(crate) use crate::report::text::time;
 
 pub(crate) const SCHEMA_VERSION: &str = "1.0";
 /// Nothing in a migration changes faster than a broker restarts.
-const RETRY_AFTER_SECONDS: u32 = 15;
+const RETRY_AFTER: Duration = Duration::from_secs(15);
 
 /// A value that serializes as a JSON object with these keys, in this order. The type parameters are named like the
 /// fields, so that every field can have any type.
@@ -100,7 +100,7 @@ pub(crate) fn report(report: &Report, exit: &Exit, with_findings: bool) -> impl 
     };
     object! {
         verdict: report.verdict_word(),
-        retry_after_seconds: exit.retryable.then_some(RETRY_AFTER_SECONDS),
+        retry_after_seconds: exit.retryable.then(|| report.opens_in.unwrap_or_default().max(RETRY_AFTER).as_secs()),
         summary: sanitize(&(summary(report) + &recorded(report))),
         cluster: object! {
             id: report.cluster_id.as_deref().map(sanitize),
