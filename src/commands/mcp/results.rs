@@ -7,6 +7,7 @@ use crate::cli::usage::{Usage, parameter_name};
 use crate::commands::mcp::size::{drop_empty_fields, entries, make_brief, make_fit};
 use crate::commands::mcp::tools::{Call, Tools};
 use crate::render::sanitize;
+use crate::rules::migration::remedies::PROVISION_CONTROLLERS;
 
 /// The maximum size of a result, in bytes. A common client moves messages above 50,000 characters to a file.
 const RESULT_MAX: usize = 49_000;
@@ -43,32 +44,32 @@ fn result(document: &Map<String, Value>) -> Value {
 
 /// Turns the questions of an action into arguments of `kraft_check`, and says what no tool can do.
 fn prepare_calls(action: &mut Map<String, Value>, tools: &Tools) {
-    let mut texts: Vec<String> = Vec::new();
+    let mut words: Vec<String> = Vec::new();
     for (name, field) in [("only_if", "only_if_question"), ("refers_to", "refers_to")] {
         let question = action.remove(field).unwrap_or_default();
         action.remove(name);
         if let Some(arguments) = check_arguments(&question, tools) {
             action.insert(format!("{name}_check"), arguments);
         } else if let Some(command) = question.get("command") {
-            texts.extend(Vec::deserialize(command).unwrap_or_default());
+            words.extend(Vec::deserialize(command).unwrap_or_default());
             action.insert(name.to_owned(), command.clone());
         }
     }
-    texts.extend(action.get("text").and_then(Value::as_str).map(ToOwned::to_owned));
-    let mut words: Vec<&str> = texts
-        .iter()
-        .flat_map(|it| it.split([' ', '(', ')', ',', '.', '=']))
-        .collect();
-    words.retain(|word| is_flag(word) && tools.parameter(&parameter_name(word.trim_start_matches('-'))).is_none());
-    words.sort_unstable();
-    words.dedup();
-    if !words.is_empty() {
-        let hint = format!(
+    let mut flags: Vec<&str> = words.iter().filter_map(|word| word.split('=').next()).collect();
+    flags.retain(|word| is_flag(word) && tools.parameter(&parameter_name(word.trim_start_matches('-'))).is_none());
+    flags.sort_unstable();
+    flags.dedup();
+    let hint = if action.get("id").is_some_and(|id| id == PROVISION_CONTROLLERS.id) {
+        "Once the controllers run, ask a person to list them in bootstrap-controller of the config file.".to_owned()
+    } else if flags.is_empty() {
+        return;
+    } else {
+        format!(
             "No tool takes {}. Ask a person to run that in a shell.",
-            words.join(", ")
-        );
-        action.insert("needs_shell".to_owned(), hint.into());
-    }
+            flags.join(", ")
+        )
+    };
+    action.insert("needs_shell".to_owned(), hint.into());
 }
 
 fn is_flag(word: &str) -> bool {
