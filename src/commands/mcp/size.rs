@@ -155,21 +155,35 @@ fn summarize_parts(document: &mut Document) {
 
 /// Lists of evidence begin with their worst entry. A round keeps all its nodes.
 fn cut_evidence(document: &mut Document, length: usize) {
-    for (key, value) in document.iter_mut() {
-        match (key.as_str(), value) {
-            (key, _) if NEVER_CUT.contains(&key) => {}
-            ("problems", problems) => {
-                let topics = objects(problems).filter_map(|problem| problem.get_mut("topics")?.as_array_mut());
-                topics.for_each(|topics| topics.truncate(length));
-            }
-            (_, value) => {
-                if let Value::Array(items) = value {
-                    items.truncate(length);
-                }
-                objects(value).for_each(|fields| cut_evidence(fields, length));
-            }
+    let keys = Vec::from_iter(
+        document
+            .keys()
+            .filter(|key| !NEVER_CUT.contains(&key.as_str()))
+            .cloned(),
+    );
+    for key in keys {
+        if key == "problems" {
+            entries(document, &key).for_each(|problem| cut_list(problem, "topics", length));
+        } else {
+            cut_list(document, &key, length);
+            entries(document, &key).for_each(|fields| cut_evidence(fields, length));
         }
     }
+}
+
+/// A field next to the list counts what is missing.
+fn cut_list(fields: &mut Document, key: &str, length: usize) {
+    let Some(items) = fields
+        .get_mut(key)
+        .and_then(Value::as_array_mut)
+        .filter(|it| it.len() > length)
+    else {
+        return;
+    };
+    let omitted = items.split_off(length).len() as u64;
+    let count = fields.entry(format!("{key}_omitted")).or_insert(0.into());
+    *count = (count.as_u64().unwrap_or(0) + omitted).into();
+    fields.entry("complete").and_modify(|it| *it = false.into());
 }
 
 /// Keeps the first of similar actions whole, and gives the nodes of the others one entry. The next answer has their
