@@ -19,6 +19,7 @@ use crate::rules::migration::remedies::ACCEPT_RISK;
 /// A broker can have thousands of partitions. The code still stands for all of them.
 const NAMES_MAX: usize = 100;
 
+const ACCEPT_WITH_QUESTION: &str = "If you can't repair that, a person can decide to continue with {question}.";
 const ACCEPT_WITH_FILE: &str = "If you have checked that yourself, repeat this command with --accept {ids}.";
 
 /// `None` if no result can be accepted, or if nothing that a person accepts would open the gate.
@@ -34,7 +35,7 @@ pub(crate) fn accept_risks(
     if results.iter().any(|it| it.has_wrong_flag() && !is_hopeless(it)) {
         return None;
     }
-    let mut action = Action::plain(&ACCEPT_RISK);
+    let mut action = Action::plain(&ACCEPT_RISK.worded(ACCEPT_WITH_QUESTION));
     let closing = Vec::from_iter(results.iter().filter(|it| it.closes_gate()));
     for result in &closing {
         let Some(Offer { parts, stake, loss }) = single_flaws(result, view).or_else(|| whole_result(result)) else {

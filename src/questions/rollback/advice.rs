@@ -207,16 +207,11 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
     let Some(next) = next else { return vec![wait] };
     let about_next = Question::gate(NAME).about(&[next]);
     if wait.nodes.contains(&next) {
-        let question = Question {
-            accepted: [Waiver::Id("restart-anyway")].into(),
-            ..about_next
-        };
         let mut anyway = Action::new(&RESTART_ANYWAY, &[next], query.view());
         anyway.cautions.extend(for_all_brokers(query));
         return vec![
             wait,
             Action {
-                refers_to: Some(question),
                 solves: vec![MAY_RESTART.id],
                 ..anyway
             },
@@ -249,7 +244,10 @@ pub(crate) const RESTART_ANYWAY: Remedy = Remedy::new(
      back.",
 )
 .when(When::Approved)
-.refers_to(|node| Question::gate(NAME).about_id(node));
+.refers_to(|node| Question {
+    accepted: [Waiver::Id("restart-anyway")].into(),
+    ..Question::gate(NAME).about_id(node)
+});
 
 /// A rollback without a look at ZooKeeper can lose topics.
 fn name_zookeeper(view: &ClusterView<'_>) -> Option<Action> {

@@ -64,13 +64,12 @@ pub(crate) const PROVISION_CONTROLLERS: Remedy =
     Remedy::new("provision-controllers", "Set up the KRaft controllers ({question}).")
         .refers_to(|_| Question::gate("quorum-provisioned"));
 
-/// An answer refers to its own question instead. The rollback is the example that `explain` prints.
+/// An answer words this with its own question.
 pub(crate) const ACCEPT_RISK: Remedy = Remedy::new(
     "accept-risk",
-    "If you can't repair that, a person can decide to continue with {question}.",
+    "If you can't repair what closes a gate, a person can decide to ask it again with the printed --accept.",
 )
-.when(When::Approved)
-.refers_to(|_| Question::gate("rollback"));
+.when(When::Approved);
 
 /// One acceptance covers the file of a KRaft broker and the running broker, so that the migration can end with it.
 pub(crate) const KEPT_FLAG: Risk = Risk::of_failure(Loss::Reversible,
