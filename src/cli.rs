@@ -5,6 +5,7 @@ pub mod check_kraft;
 pub mod config;
 pub mod errors;
 pub mod flags;
+mod gate_help;
 pub mod help;
 pub mod output_flag;
 pub mod rehearse;
@@ -210,7 +211,10 @@ pub fn parse(
         },
     };
     let args = flags::with(args, elsewhere);
-    let matches = grammar.try_get_matches_from_mut(&args).map_err(to_early_exit)?;
+    let matches = grammar.try_get_matches_from_mut(&args).map_err(|error| {
+        let of_gate = (error.kind() == ErrorKind::DisplayHelp).then(|| gate_help::of_named_gate(grammar, &args));
+        of_gate.flatten().map_or_else(|| to_early_exit(error), EarlyExit::Asked)
+    })?;
     let mut flags = flags::subcommand_flags(grammar, &matches, elsewhere);
     // Not every command has this flag.
     let snapshot = matches

@@ -76,6 +76,16 @@ fn useless_flags(command: &str) -> &'static [&'static str] {
     }
 }
 
+/// `None` for a command that takes all formats.
+fn formats(command: &str) -> Option<&'static str> {
+    match command {
+        "gate" | "wait" => None,
+        "stage" | "health" => Some("human, json, nagios, prometheus, markdown, lines or, with --wait, jsonl"),
+        "explain" | "config" | "rehearse" => Some("human, json or markdown"),
+        _ => Some("human, json, nagios, prometheus, markdown or lines"),
+    }
+}
+
 /// Adds the help of the program itself.
 pub(crate) fn for_program(program: Command) -> Command {
     let mut commands = String::new();
@@ -120,6 +130,11 @@ pub(crate) fn for_command(command: Command) -> Command {
         Some("samples" | "blocked-samples" | "probe-timeout") if name == "wait" => arg,
         Some(flag) if rare.contains(&flag) || useless_flags(&name).contains(&flag) => arg.hide(true),
         Some("findings") => arg.hide(false),
+        Some("output") if let Some(formats) = formats(&name) => {
+            let help = format!("Output format: {formats}");
+            arg.long_help(format!("{help}\n\nFORMAT=FILE writes to a file. Can be repeated."))
+                .help(help)
+        }
         Some(_) if name == "gate" => for_gate(arg),
         _ => arg,
     });
@@ -205,6 +220,7 @@ Examples:
   kraft-check gate restart 2 --wait -b b1:9092
   kraft-check gate brokers-migrated -b b1:9092
   kraft-check gate upgrade 4.4 -b b1:9092
+  kraft-check gate rollback --help
 "
         }
         "health" => {
