@@ -83,6 +83,7 @@ mod upgrade {
     mod by_advice;
     mod kafka_4;
     mod old_clients;
+    mod old_protocol;
     mod patch_release;
 }
 
