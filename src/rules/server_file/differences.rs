@@ -108,6 +108,7 @@ fn describe_change(file: NextFile<'_, '_>, running: &[&ReportedSetting], line: &
 fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
     let is_to_controllers = |listener: &String| name.starts_with(&of_listener(listener, ""));
     let joins_quorum = running_mode(file.view, file.node) == Some(Mode::Zookeeper);
+    let returns = running_mode(file.view, file.node).is_some_and(|mode| !mode.uses_zookeeper());
     SYNONYMS.contains(&name)
         || name == CLUSTER_ID
         || file.view.proposal.edits.iter().any(|edit| edit.touches(name))
@@ -116,8 +117,9 @@ fn is_of_step(file: NextFile<'_, '_>, name: &str) -> bool {
         || joins_quorum && (QUORUM.contains(&name) || OF_CONTROLLERS.contains(&name))
         || file.settings.mode().is_kraft() && former_control_plane(file).as_ref().is_some_and(is_to_controllers)
         || !file.settings.mode().uses_quorum() && former_controller_listeners(file).iter().any(is_to_controllers)
+        || !file.settings.mode().uses_quorum() && name == CONTROLLER_MECHANISM
         || file.settings.mode().is_kraft() && [ID_GENERATION, RESERVED_ID_MAX].contains(&name)
-        || name.starts_with("zookeeper.") && !file.settings.mode().uses_zookeeper()
+        || name.starts_with("zookeeper.") && (returns || !file.settings.mode().uses_zookeeper())
 }
 
 /// Whether the line gives a controller what the brokers have, as kraft-check asks for.
