@@ -82,6 +82,7 @@ mod verdicts {
         mod every_setting;
         mod former_values;
         mod installed;
+        mod new_controllers;
         mod next_file;
         mod retention;
         mod scale;
