@@ -11,11 +11,14 @@ use kraft_check::kafka::{Error, ErrorKind};
 use kraft_check::probe::snapshot::{NodeKind, Snapshot};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::status::status;
+use kraft_check::questions::plan::{Times, plan};
 use kraft_check::report::{Report, Verdict};
 use kraft_check::simulator::Fault;
 
 use crate::harness::gates::upgrade;
+use crate::harness::next_file::with_file;
 use crate::verdicts::migration::gates::{OF_2_8, limit_node, matches_schema};
+use crate::verdicts::migration::refusals::OF_BROKER;
 use crate::verdicts::upgrade::to_kafka_4::{nodes, problems, set, snapshot};
 
 const PROTOCOL: &str = "inter.broker.protocol.version";
@@ -182,5 +185,65 @@ async fn reassignments_are_read_from_zookeeper() {
         }
         let report = health(&snapshot);
         assert_eq!(report.verdict, expected, "{reassignments:?}: {}", report.summary);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn broker_is_done_once_it_has_taken_the_step_that_its_file_asks_for() {
+    let ready = snapshot("nothing-begun", &[]).await;
+    let (old, new) = (
+        ("3.9", "3.6", STATIC_BROKER_CONFIG),
+        ("3.9", "3.9", STATIC_BROKER_CONFIG),
+    );
+    for (brokers, line, verdict) in [
+        ([old; 3], None, Verdict::Complete),
+        ([old; 3], Some("3.6"), Verdict::Done),
+        ([old; 3], Some("3.9"), Verdict::Complete),
+        ([new, old, old], Some("3.9"), Verdict::Done),
+        ([old, new, old], Some("3.6"), Verdict::Blocked),
+        ([new; 3], None, Verdict::Done),
+    ] {
+        let mut snapshot = ready.clone();
+        install(&mut snapshot, brokers);
+        if let Some(line) = line {
+            let file = |version| format!("{OF_BROKER}{PROTOCOL}={version}\n");
+            snapshot = with_file(&snapshot, 1, Some(&file(brokers[0].1)), &file(line));
+        }
+        let answer = upgrade("3.9".parse().ok(), Some(Broker(1)), &snapshot);
+        assert_eq!(answer.verdict, verdict, "{brokers:?}, {line:?}: {}", answer.summary);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn loop_only_continues_to_raise_the_protocol() {
+    let mut snapshot = snapshot("nothing-begun", &[]).await;
+    snapshot.expected.needs_next = true;
+    let (old, new) = (
+        ("3.9", "3.6", STATIC_BROKER_CONFIG),
+        ("3.9", "3.9", STATIC_BROKER_CONFIG),
+    );
+    install(&mut snapshot, [old; 3]);
+    assert_eq!(judge(&snapshot).verdict, Verdict::Blocked);
+    install(&mut snapshot, [new, old, old]);
+    assert_eq!(judge(&snapshot).next, [Broker(2)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn plan_and_status_begin_with_the_same_step() {
+    let ready = snapshot("nothing-begun", &[]).await;
+    for (release, protocol, numbers, action) in [
+        ("2.8", "2.8", "AB1234", "upgrade-brokers"),
+        ("3.9", "3.6", "B1234", "upgrade-brokers"),
+        ("3.9", "3.9", "1234", "provision-controllers"),
+    ] {
+        let mut snapshot = ready.clone();
+        install(&mut snapshot, [(release, protocol, STATIC_BROKER_CONFIG); 3]);
+        let roadmap = plan(&snapshot, Times::default()).roadmap.expect("steps");
+        assert_eq!(
+            roadmap.steps.iter().map(|step| step.number).collect::<String>(),
+            numbers
+        );
+        assert_eq!(roadmap.points_of_no_return().count(), 1 + numbers.matches('B').count());
+        assert_eq!(status(&snapshot, None).actions[0].id, action);
     }
 }
