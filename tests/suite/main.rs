@@ -74,6 +74,7 @@ mod verdicts {
     mod every_gate;
     mod large_clusters;
     pub(crate) mod rounds;
+    mod slow_zookeeper;
     /// No gate is open before harm that can't be undone.
     pub(crate) mod harm {
         mod changed_lines;
