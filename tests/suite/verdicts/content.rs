@@ -1,5 +1,6 @@
 //! ZooKeeper is compared with KRaft: on simulated clusters, and on recordings of real differences.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
@@ -495,5 +496,65 @@ fn real_differences_have_their_cause_and_cure() {
         );
         let advises_restart = printed.contains("Next: restart") || printed.contains("Next: read the log");
         assert_eq!(advises_restart, recording.starts_with("04"), "{printed}");
+    }
+}
+
+/// Each bit of a choice is one change.
+#[tokio::test(start_paused = true)]
+async fn since_lists_exactly_what_has_changed() {
+    const ACL: &str = r#"{"acls":[{"principal":"User:x","host":"*","operation":"Read","permissionType":"Allow"}]}"#;
+    type Change = (fn(&mut Znodes), &'static str);
+    fn put(znodes: &mut Znodes, path: &str, data: &str) {
+        znodes.insert(path.to_owned(), data.to_owned());
+    }
+    let all: [Change; 6] = [
+        (without_orders, "! Missing topic orders"),
+        (
+            |it| put(it, "/brokers/topics/new", r#"{"partitions":{"0":[1]}}"#),
+            "Extra topic new > 1 partition",
+        ),
+        (
+            |it| put(it, "/kafka-acl/Topic/new", ACL),
+            "! Extra ACL Allow User:x Read on Topic new",
+        ),
+        (
+            |it| put(it, "/config/brokers/2", r#"{"config":{"log.retention.ms":"5"}}"#),
+            "! Extra setting log.retention.ms of broker 2 > 5",
+        ),
+        (
+            |it| put(it, "/config/brokers/3", r#"{"config":{"ssl.key.password":"hushhush"}}"#),
+            "Extra setting ssl.key.password of broker 3",
+        ),
+        (
+            |it| put(it, "/config/clients/own", r#"{"config":{"rate":"2"}}"#),
+            "Different quota rate of client id own > 2",
+        ),
+    ];
+    let base = |znodes: &mut Znodes| put(znodes, "/config/clients/own", r#"{"config":{"rate":"1"}}"#);
+    let recorded = snapshot("nothing-begun", base).await;
+    for choice in support::random::all_or_some(0..1 << all.len()) {
+        let chosen = || {
+            all.iter()
+                .enumerate()
+                .filter(move |(bit, _)| choice >> bit & 1 == 1)
+                .map(|it| it.1)
+        };
+        let current = snapshot("nothing-begun", |znodes| {
+            base(znodes);
+            chosen().for_each(|(change, _)| change(znodes));
+        })
+        .await;
+        let answer = status_with(&current, None, changes(&recorded, &current));
+        let listed = answer.comparisons[0].differences.iter().map(|it| {
+            let after = it.after.as_ref().map_or_default(|value| format!(" > {value}"));
+            format!(
+                "{}{:?} {}{after}",
+                if it.is_risky { "! " } else { "" },
+                it.state,
+                it.item
+            )
+        });
+        let expected = chosen().map(|(_, line)| (*line).to_owned());
+        assert_eq!(BTreeSet::from_iter(listed), expected.collect());
     }
 }
