@@ -18,6 +18,7 @@ pub mod internal_topics;
 mod leader_epochs;
 pub mod leaderless;
 mod leaving;
+pub(crate) mod listeners;
 pub mod log_dirs;
 mod mechanisms;
 pub mod metadata_log;

@@ -13,7 +13,7 @@ use crate::facts::{
     response_evidence, signal, unknown,
 };
 use crate::kafka::endpoint::is_local;
-use crate::probe::certificates::{address, inter_broker_listener};
+use crate::probe::listeners::{address, inter_broker_listener};
 use crate::probe::snapshot::{BrokerList, Endpoint, ErrorKind, Node, NodeId, Role};
 
 /// Fewer identical responses could be a coincidence, see [`ReportedController::AnyBroker`].

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, MECHANISMS, items, of_listener};
-use crate::probe::certificates::{inter_broker_listener, protocol};
 use crate::probe::collector::store_updates;
+use crate::probe::listeners::{inter_broker_listener, protocol};
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Mechanisms, Node, NodeId, Response, Role};
 use crate::probe::{Nodes, Stopwatch};

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use crate::kafka::security::Security;
 use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, PROTOCOL_MAP, items};
-use crate::probe::certificates::entry;
+use crate::probe::listeners::entry;
 use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Node, NodeKind, Role};
 
 /// How long a configured controller waits for the settings of a broker.

@@ -3,7 +3,7 @@
 use crate::kafka::security::user::Identity;
 use crate::kafka::server_properties::settings::{AUTHORIZER, CLIENT_AUTH, LISTENERS, Listener, items, of_listener};
 use crate::probe::Nodes;
-use crate::probe::certificates::address;
+use crate::probe::listeners::address;
 use crate::probe::pool::ProbeContext;
 use crate::probe::protocols::Protocol;
 use crate::probe::snapshot::{Configs, Error, ErrorKind, Node, NodeKind, OpenListener, Role};

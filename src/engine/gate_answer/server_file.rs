@@ -5,7 +5,7 @@ use crate::engine::gate::GateQuery;
 use crate::facts::view::ClusterView;
 use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
-use crate::probe::certificates::{address, inter_broker_listener};
+use crate::probe::listeners::{address, inter_broker_listener};
 use crate::report::{FindingStatus, Reach, TriedFile};
 use crate::rules::server_file::checks::{GROUPS, groups, hides};
 use crate::rules::server_file::comparison::without_former_values;

@@ -18,7 +18,7 @@ use crate::kafka::server_properties::{Obstacle, ServerProperties};
 use crate::kafka::stream::Stream;
 use crate::kafka::tcp;
 use crate::kafka::tcp::with_client_cert_hint;
-use crate::probe::certificates::address;
+use crate::probe::listeners::address;
 use crate::probe::snapshot::trial::{Attempt, Outcome, Peer};
 use crate::probe::snapshot::{Endpoint, Error, ErrorKind, NodeId, Role};
 use crate::probe::trial::{Surroundings, require_static, zookeeper_login};

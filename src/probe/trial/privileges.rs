@@ -13,7 +13,7 @@ use crate::kafka::server_properties::ServerProperties;
 use crate::kafka::server_properties::settings::{
     ACL_AUTHORIZER, ALLOW_EVERYONE, AUTHORIZER, Mode, STANDARD_AUTHORIZER, Settings,
 };
-use crate::probe::certificates::address;
+use crate::probe::listeners::address;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::trial::{Attempt, Outcome, Peer, Privileges, Trait, Trial};
 use crate::probe::snapshot::{Configs, Endpoint, Error, Node, NodeKind, OpenListener};

@@ -9,7 +9,7 @@ use crate::kafka::server_properties::settings::{
     LOG_DIRS, MECHANISMS, MIGRATION_FLAG, NODE_ID, PROTOCOL_MAP, ROLES, STANDARD_AUTHORIZER, SUPER_USERS, ZOOKEEPER,
     of_listener, without_listener,
 };
-use crate::probe::certificates::inter_broker_listener;
+use crate::probe::listeners::inter_broker_listener;
 use crate::questions::migration::broker_copy;
 use crate::rules::commands::format_storage;
 use crate::rules::prelude::*;

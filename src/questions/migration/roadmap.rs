@@ -11,7 +11,7 @@ use crate::framework::step::{Progress, Queue};
 use crate::kafka::server_properties::settings::{
     AUTHORIZER, PROTOCOL_MAP, PROTOCOL_VERSION, ZOOKEEPER, ZOOKEEPER_ACLS, ZOOKEEPER_TLS,
 };
-use crate::probe::certificates::{address, entry, inter_broker_listener};
+use crate::probe::listeners::{address, entry, inter_broker_listener};
 use crate::questions::migration::checks::BROKER_RUNS_KRAFT;
 use crate::questions::migration::gates;
 use crate::questions::migration::next_step::provision;

@@ -7,7 +7,7 @@ use crate::facts::brokers::{ADVERTISES_LOOPBACK, REPORTED_CONTROLLER, inner_addr
 use crate::facts::control::{BROKER_IS_CONTROLLER, all_running_without_flag, any_broker_uses_quorum};
 use crate::facts::values::ReportedController;
 use crate::framework::cause::{Cause, CauseStatus, confirmed};
-use crate::probe::certificates::inter_broker_listener;
+use crate::probe::listeners::inter_broker_listener;
 use crate::rules::brokers::epochs::{CONTROLLER_IS_OBEYED, LEADER_OBEYS};
 use crate::rules::brokers::members::CHECK_BROKER;
 use crate::rules::brokers::old_metadata::MISSES_UPDATES;

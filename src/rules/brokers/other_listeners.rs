@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::kafka::server_properties::settings::{
     ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, LISTENERS, items,
 };
-use crate::probe::certificates::address;
+use crate::probe::listeners::address;
 use crate::rules::documentation;
 use crate::rules::manual_steps::ADVERTISED;
 use crate::rules::prelude::*;

@@ -4,7 +4,7 @@ use crate::facts::control::is_controlled_by;
 use crate::facts::migration_state::MIGRATION_STATE;
 use crate::facts::zookeeper::{CONTROLLERS_USE_ZOOKEEPER, MIGRATION_ZNODE_LEFT, znodes};
 use crate::kafka::server_properties::settings::{INTER_BROKER_LISTENER, INTER_BROKER_SECURITY, PROTOCOL_MAP};
-use crate::probe::certificates::{inter_broker_listener, protocol};
+use crate::probe::listeners::{inter_broker_listener, protocol};
 use crate::rules::documentation;
 use crate::rules::manual_steps::{CONTROLLER_CONFIGURATION, MIGRATION_ZNODE, ZOOKEEPER_LOG};
 use crate::rules::migration::open_listeners::is_open_on_all_brokers;

@@ -3,7 +3,7 @@
 use crate::facts::mode::running_mode;
 use crate::facts::values::Millis;
 use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, PROTOCOL_MAP};
-use crate::probe::certificates::protocol;
+use crate::probe::listeners::protocol;
 use crate::rules::manual_steps::{BROKER_CONFIGURATION, CONTROLLER_CONFIGURATION, STATUS};
 use crate::rules::prelude::*;
 use crate::rules::settings::changes::{controller_listener, protocol_map, with_entry};

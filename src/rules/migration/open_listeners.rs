@@ -1,7 +1,7 @@
 //! The listeners of the brokers that the controllers can use during a migration.
 
 use crate::kafka::server_properties::settings::{ADVERTISED_LISTENERS, AUTHORIZER, LISTENERS, ROLES};
-use crate::probe::certificates::{entry, protocol};
+use crate::probe::listeners::{entry, protocol};
 use crate::rules::prelude::*;
 
 /// Whether controllers can command the brokers through a listener that the brokers don't use between them. Each broker

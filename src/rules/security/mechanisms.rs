@@ -2,7 +2,7 @@
 
 use crate::facts::mode::ZK_MIGRATION_READY;
 use crate::kafka::server_properties::settings::{BROKER_MECHANISM, DEFAULT_MECHANISM, ListenerLogin};
-use crate::probe::certificates::inter_broker_listener;
+use crate::probe::listeners::inter_broker_listener;
 use crate::rules::manual_steps::TO_BROKERS_LOG;
 use crate::rules::prelude::*;
 use crate::rules::security::sasl::Accepted;

@@ -21,7 +21,7 @@ use crate::kafka::server_properties::settings::{
     NODE_ID, PROTOCOL_MAP, PROTOCOL_VERSION, STANDARD_AUTHORIZER, SUPER_USERS, VOTERS, ZOOKEEPER, without_listener,
 };
 use crate::probe::ConnectString;
-use crate::probe::certificates::{address, inter_broker_listener};
+use crate::probe::listeners::{address, inter_broker_listener};
 use crate::rules::migration::open_listeners::is_open_on_all_brokers;
 use crate::rules::prelude::*;
 use crate::rules::security::sasl::{Accepted, property};

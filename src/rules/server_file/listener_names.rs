@@ -5,7 +5,7 @@ use crate::kafka::server_properties::settings::{
     CONTROL_PLANE_LISTENER, CONTROLLER_LISTENERS, LISTENERS, Listener, MIGRATION_FLAG, PROTOCOL_MAP, ROLES, Settings,
     items,
 };
-use crate::probe::certificates::entry;
+use crate::probe::listeners::entry;
 use crate::probe::snapshot::trial::Trial;
 use crate::rules::prelude::*;
 use crate::rules::server_file::flaw::{Cure, Flaw};

@@ -1,7 +1,7 @@
 //! The settings that the running nodes report, for the comparison with a file.
 
 use crate::kafka::server_properties::settings::{LISTENERS, PROTOCOL_MAP};
-use crate::probe::certificates::entry;
+use crate::probe::listeners::entry;
 use crate::probe::snapshot::{Configs, NodeKind};
 use crate::rules::server_file::NextFile;
 

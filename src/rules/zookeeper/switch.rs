@@ -9,7 +9,7 @@ use std::fmt;
 use crate::facts::migration_state::is_migrated;
 use crate::facts::zookeeper::znodes;
 use crate::kafka::server_properties::settings::{LISTENERS, Settings, items};
-use crate::probe::certificates::protocol;
+use crate::probe::listeners::protocol;
 use crate::probe::snapshot::content::{Item, Items, Kind, Value};
 use crate::rules::content::{Comparison, Difference, Sides, State, has_items, with_zookeeper, zookeeper_content};
 use crate::rules::manual_steps::{ACLS_LISTED, TOPIC_ZNODES};
