@@ -10,6 +10,7 @@ use kraft_check::probe::snapshot::Snapshot;
 use kraft_check::probe::snapshot::trial::SinceStart;
 use kraft_check::report::FindingStatus;
 use support::answers::printed_acceptances;
+use support::random::is_exhaustive;
 
 use crate::harness::acceptance::closing_checks;
 use crate::harness::gates::restart;
@@ -139,9 +140,9 @@ async fn every_change_has_a_reviewed_answer() {
     let of_migration = format!("{QUORUM}{FLAG}listener.security.protocol.map=IN:SSL,CONTROLLER:PLAINTEXT\n");
     let harm = |cluster, running: &str, next: &str| {
         let in_place = Way::InPlace.harm(cluster, running, next)?;
-        let others = Way::OTHERS.map(|way| way.harm(cluster, running, next));
-        let open = (others.iter().position(Option::is_none)).map(|way| format!(", but open {:?}", Way::OTHERS[way]));
-        Some(in_place + &open.unwrap_or_default())
+        let ways = Way::OTHERS.into_iter().filter(|_| is_exhaustive());
+        let mut open = ways.filter(|way| way.harm(cluster, running, next).is_none());
+        Some(in_place + &open.next().map_or_default(|way| format!(", but open {way:?}")))
     };
     let mut table = String::new();
     for name in every_setting() {
