@@ -7,6 +7,7 @@ use crate::framework::question::QuestionKind;
 use crate::report::Problem;
 use crate::report::action::Action;
 use crate::rules::brokers::control::BROKER_FOLLOWS_QUORUM;
+use crate::rules::content::is_comparing;
 use crate::rules::migration::remedies::ROLL_BACK;
 use crate::rules::prelude::*;
 use crate::rules::quorum::leader::LEADER_STAYS;
@@ -67,7 +68,8 @@ pub(crate) fn way_out(actions: &[Action], problems: &[Problem], view: &ClusterVi
         .flat_map(|it| &it.refers_to)
         .any(|it| it.kind == QuestionKind::Gate("rollback"));
     let is_of_controllers = |problem: &Problem| [LEADER_STAYS.id, BROKER_FOLLOWS_QUORUM.id].contains(&problem.id);
-    let has_failed = problems.iter().any(is_of_controllers) || !problems.is_empty() && view.leadership().seems_lost();
+    let has_failed = problems.iter().any(is_of_controllers) && !is_comparing(view)
+        || !problems.is_empty() && view.leadership().seems_lost();
     let has_begun =
         any_in_mode(view, BrokerMode::Migration).is_proven() || any_in_mode(view, BrokerMode::Kraft).is_proven();
     (is_unfinished && has_begun && has_failed && !is_named && !actions.is_empty()).then(|| Action::plain(&ROLL_BACK))

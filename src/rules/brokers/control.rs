@@ -23,6 +23,7 @@ use crate::rules::security::sasl::Accepted;
 use crate::rules::settings::changes::own_configs;
 use crate::rules::topics::ids::REPLICAS_HAVE_TOPIC_ID;
 use crate::rules::zookeeper::availability::ZOOKEEPER_RUNS;
+use crate::rules::zookeeper::dual_write::COMPARISON_DONE;
 
 /// Without a controller that commands them, the brokers learn nothing about each other or about new leaders.
 pub(crate) static BROKERS_NOT_COMMANDED: &[Check] = &[
@@ -93,6 +94,7 @@ pub(crate) const BROKER_GETS_METADATA: Check = check(Definition {
 .optional()
 .when(&BROKER_ANSWERS)
 .symptom_of(&[
+    COMPARISON_DONE,
     LEADER_STAYS,
     CONTROLLER_HAS_MECHANISM,
     PROTOCOL_ACCEPTED,
@@ -175,7 +177,12 @@ pub(crate) const BROKER_FOLLOWS_QUORUM: Check = check(Definition {
 .start_excuses(Excuse::Doubt)
 .optional()
 .when(&MIGRATED_AND_ON_ZOOKEEPER)
-.symptom_of(&[LEADER_STAYS, CONTROLLER_HAS_MECHANISM, PROTOCOL_ACCEPTED])
+.symptom_of(&[
+    LEADER_STAYS,
+    CONTROLLER_HAS_MECHANISM,
+    PROTOCOL_ACCEPTED,
+    COMPARISON_DONE,
+])
 .causes(BROKER_NOT_FOLLOWING)
 .unless(
     |view| any_broker_uses_quorum(view).is_proven(),

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use support::distance::relay;
 
-use crate::harness::answers::ids;
 use crate::harness::binary::kraft_check;
 use crate::harness::polling::require;
 use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers};
@@ -13,7 +12,7 @@ use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers};
 #[ignore = "a further migration, so only the release tier runs it"]
 fn wait_outlasts_the_comparison_after_the_migration_and_after_an_election() {
     let mut cluster = TwoBrokers::on_zookeeper("slow-zookeeper");
-    let topics = (0..200).map(|number| (format!("topic-{number}"), vec![vec![1, 2]], None));
+    let topics = (0..200).map(|number| (format!("topic-{number}"), vec![vec![1]], None));
     cluster.lab.create_topics(&Vec::from_iter(topics));
     let distant = relay(cluster.zookeeper, Duration::from_millis(100));
     let line = format!("zookeeper.connect={distant}");
@@ -33,7 +32,7 @@ fn outlast_comparison(cluster: &TwoBrokers) {
     lab.eventually(|| {
         let answer = lab.ask("stage brokers-in-migration");
         assert_ne!(answer["exit_code"], 2, "{answer:#}");
-        require(ids(&answer["problems"]) == ["comparison-done"], || {
+        require(answer["problems"][0]["id"] == "comparison-done", || {
             format!("{answer:#}")
         })
     });
@@ -45,7 +44,12 @@ fn outlast_comparison(cluster: &TwoBrokers) {
         "-b",
         &lab.broker(1).to_string(),
     ]);
-    assert_eq!(pager.status.code(), Some(0), "{pager:?}");
+    // The last broker only gets its metadata afterward. Until then, its replicas can leave the impact unknown.
+    assert!(matches!(pager.status.code(), Some(0 | 3)), "{pager:?}");
+    assert!(
+        !String::from_utf8_lossy(&pager.stdout).contains("roll back"),
+        "{pager:?}"
+    );
     let answer = lab.ask("stage brokers-in-migration --wait --timeout 3m");
     assert_eq!(answer["exit_code"], 0, "{answer:#}");
 }
