@@ -12,6 +12,7 @@ mod services;
 mod shared_hosts;
 mod stuck_leader;
 mod templates;
+mod whole_road;
 
 use crate::harness::site::{BROKERS, Site};
 

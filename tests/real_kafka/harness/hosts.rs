@@ -130,6 +130,15 @@ impl Hosts {
         );
     }
 
+    /// Replaces the scripts of Kafka on this host, as a package does. A running node keeps its release.
+    pub(crate) fn install(&self, host: &str, kafka: &Distribution) {
+        for (name, class) in tools::scripts(kafka).into_iter().chain(SERVERS) {
+            let path = format!("/usr/local/bin/{name}");
+            self.write(host, &path, &start_script(kafka, class));
+            self.as_root(host, &format!("chmod 755 {path}"));
+        }
+    }
+
     fn add_to_image(&self, path: &str, text: &str, mode: u32) {
         let file = self.folder.join("image").join(path);
         fs::create_dir_all(file.parent().expect("a folder")).expect("a folder");

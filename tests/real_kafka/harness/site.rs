@@ -90,7 +90,7 @@ impl Layout {
     }
 
     /// The names of each host.
-    fn hosts(self) -> Vec<Vec<String>> {
+    pub(crate) fn hosts(self) -> Vec<Vec<String>> {
         let mut hosts: Vec<Vec<String>> = Vec::new();
         for name in self.names() {
             let has_same_number = |host: &&mut Vec<String>| host[0].chars().last() == name.chars().last();

@@ -144,13 +144,16 @@ pub(crate) fn grants(kafka: &Distribution, cluster: &Cluster, line: &str, admin:
 
 /// Kafka's scripts, and the classes that they start.
 pub(crate) fn scripts(kafka: &Distribution) -> [(&'static str, &'static str); 10] {
-    let configs = if kafka.minor() == "4.4" {
-        "org.apache.kafka.tools.ConfigCommand"
+    let (acls, configs) = if kafka.minor() == "4.4" {
+        (
+            "org.apache.kafka.tools.AclCommand",
+            "org.apache.kafka.tools.ConfigCommand",
+        )
     } else {
-        "kafka.admin.ConfigCommand"
+        ("kafka.admin.AclCommand", "kafka.admin.ConfigCommand")
     };
     [
-        ("kafka-acls.sh", "kafka.admin.AclCommand"),
+        ("kafka-acls.sh", acls),
         ("kafka-cluster.sh", "org.apache.kafka.tools.ClusterTool"),
         ("kafka-configs.sh", configs),
         ("kafka-features.sh", "org.apache.kafka.tools.FeatureCommand"),

@@ -143,7 +143,14 @@ fn playbook_and_role_work_on_hosts_with_python_2_7_and_3_6() {
 
 pub(super) fn waive_soak_period(site: &Site) {
     // The role asks its gate on the host of the operator.
-    for name in CONTROLLERS.map(host).into_iter().chain([OPERATOR.to_owned()]) {
+    for name in site
+        .layout
+        .controllers
+        .iter()
+        .copied()
+        .map(host)
+        .chain([OPERATOR.to_owned()])
+    {
         site.hosts
             .as_root(&name, "echo \"soak = '0'\" >>/etc/kraft-check/config.toml");
     }

@@ -36,6 +36,11 @@ while [ -e /srv/share/hold ]; do sleep 0.1; done
 
 impl Site {
     pub(super) fn install(&self) {
+        self.install_brokers();
+        self.start_controllers();
+    }
+
+    pub(crate) fn install_brokers(&self) {
         fs::write(self.hosts.shared("before-restart"), BEFORE_RESTART).expect("a script");
         if self.layout.is_secured {
             self.make_certificate();
@@ -52,7 +57,6 @@ impl Site {
             self.start_broker(*id);
         }
         self.create_topic();
-        self.start_controllers();
     }
 
     fn make_certificate(&self) {
