@@ -255,7 +255,7 @@ impl Secured {
         for id in CONTROLLERS {
             self.follow(&host(id), "### On each controller");
         }
-        let restart = r#"roll.sh restart "$restart" --skip 1-3 --accept file-adds-no-access:378612"#;
+        let restart = r#"roll.sh restart "$restart" --skip 1-3 --accept file-adds-no-access:b9d6dd"#;
         self.run(OPERATOR, restart);
         self.assert_rights();
         self.follow(OPERATOR, "### Revoke the permissions");
