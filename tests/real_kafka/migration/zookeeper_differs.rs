@@ -225,10 +225,7 @@ impl Soak {
 
 /// Of the last comparison.
 fn differences(answer: &Value) -> Vec<String> {
-    let comparison = answer["comparisons"]
-        .as_array()
-        .and_then(|all| all.last())
-        .unwrap_or(&Value::Null);
+    let comparison = &answer["comparisons"][0];
     assert!(
         answer["exit_code"] != 0 || comparison["compared"].is_object(),
         "{answer:#}"
@@ -335,9 +332,11 @@ fn lost_writes_and_unstorable_metadata_are_named_and_cured() {
         differences(&since),
         [
             "different setting retention.ms of topic jobs",
+            "extra ACL Allow User:new Read on Group old",
             &format!("missing {quota}")
         ]
     );
+    assert_eq!(since["comparisons"][1]["with"], "zookeeper");
 }
 
 #[test]
