@@ -15,8 +15,8 @@ use tokio::sync::SetOnce;
 use tokio::time::timeout;
 
 use crate::kafka::security::Security;
-use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, PROTOCOL_MAP, items};
-use crate::probe::listeners::entry;
+use crate::kafka::server_properties::settings::{CONTROLLER_LISTENERS, items};
+use crate::probe::listeners;
 use crate::probe::snapshot::{Configs, Endpoint, Error, ErrorKind, Node, NodeKind, Role};
 
 /// How long a configured controller waits for the settings of a broker.
@@ -60,9 +60,7 @@ pub(crate) struct Fit {
 impl Protocol {
     /// A listener without an entry in the map has the name of its protocol, or is a plain one of the controllers.
     pub(crate) fn of(configs: &Configs, listener: &str) -> Self {
-        let name = entry(configs, PROTOCOL_MAP, ":", listener)
-            .unwrap_or(listener)
-            .to_ascii_uppercase();
+        let name = listeners::protocol(configs, listener);
         Self {
             has_tls: ["SSL", "SASL_SSL"].contains(&name.as_str()),
             has_login: ["SASL_PLAINTEXT", "SASL_SSL"].contains(&name.as_str()),
@@ -130,14 +128,11 @@ impl Protocols {
             .err()
             .or_else(|| node.identity_error());
         let mut known = self.known();
-        let is_refuted = error.is_some_and(|it| matches!(it.kind, ErrorKind::TlsExpected | ErrorKind::SaslExpected))
-            && known
-                .of_controllers
-                .as_ref()
-                .is_some_and(|report| match error.map(|it| it.kind) {
-                    Some(ErrorKind::TlsExpected) => !report.protocol.has_tls,
-                    _ => !report.protocol.has_login,
-                });
+        let is_refuted = match (error.map(|it| it.kind), &known.of_controllers) {
+            (Some(ErrorKind::TlsExpected), Some(report)) => !report.protocol.has_tls,
+            (Some(ErrorKind::SaslExpected), Some(report)) => !report.protocol.has_login,
+            _ => false,
+        };
         is_refuted && known.by_endpoint.insert(node.endpoint.clone(), None).is_none()
     }
 

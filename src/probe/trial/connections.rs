@@ -9,6 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout_at;
 
 use crate::kafka::connection::{Connection, Limits};
+use crate::kafka::error::HANDSHAKE;
 use crate::kafka::model::controller;
 use crate::kafka::security::{Login, Security};
 use crate::kafka::server_properties::settings::{
@@ -159,7 +160,7 @@ pub(super) async fn log_in(
     };
     let security = Security { login, ..transport };
     let tcp = tcp::connect_within(endpoint, limits, limits.request_timeout).await?;
-    let stream = within(limits, "TLS handshake", tcp::secure(Box::new(tcp), endpoint, &security)).await?;
+    let stream = within(limits, HANDSHAKE, tcp::secure(Box::new(tcp), endpoint, &security)).await?;
     let mut connection = Connection::new(stream, None, limits);
     connection.api_versions().await.result?;
     connection.log_in(&endpoint.host, &security).await?;
@@ -294,12 +295,7 @@ impl Client {
             Ok(security) => security,
             Err(obstacle) => return Ok(Outcome::Obstacle(obstacle.clone())),
         };
-        let stream = within(
-            self.limits,
-            "TLS handshake",
-            tcp::secure(Box::new(tcp), endpoint, security),
-        )
-        .await?;
+        let stream = within(self.limits, HANDSHAKE, tcp::secure(Box::new(tcp), endpoint, security)).await?;
         if peer == Peer::Zookeeper {
             return within(self.limits, "answer", self.try_zookeeper(stream, endpoint, security)).await;
         }
