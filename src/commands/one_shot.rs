@@ -68,7 +68,7 @@ pub(super) fn run_status(args: &StatusArgs, settings: &Settings, listener: &mut 
         file: file.as_ref(),
         content,
         registration_time: args.slow_after.is_some(),
-        // A wrong id is no outage.
+        // A wrong id isn't an outage.
         topic_ids: !args.outages_only,
         watches: args.watch,
         plans_restarts: false,

@@ -24,7 +24,7 @@ const IMPLY_DESCRIBE: [i8; 6] = [2, 3, 4, 6, 7, 8];
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Privilege {
     SuperUser,
-    /// The user is no super user, so the node allows everyone.
+    /// The user isn't a super user, so the node allows everyone.
     OfEveryone,
     /// The node has no ACL that could tell the two apart.
     WithoutAnyAcl,

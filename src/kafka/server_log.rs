@@ -126,8 +126,8 @@ fn is_unknown_layout(entries: &[Entry<'_>]) -> bool {
     !Run::all(entries).any(Run::says_something)
 }
 
-/// Removes the entries that are known to be from another node, and returns its id. An error about a request of kraft-check
-/// is no fault of the node either.
+/// Removes the entries that are known to be from another node, and returns its id. Also removes the errors
+/// about requests of kraft-check.
 fn entries_of_node<'a>(
     mut entries: Vec<Entry<'a>>,
     ids: &[NodeId],

@@ -351,7 +351,7 @@ fn names_controllers(node: &Node) -> bool {
     controllers.next().is_some()
 }
 
-/// A broker can tell which protocol a controller uses, and the controller can contradict it.
+/// Uses the protocol that a broker reports for a controller, and tries again if the controller rejects it.
 async fn probe_with_its_protocol(
     context: &ProbeContext,
     kind: NodeKind,

@@ -166,7 +166,7 @@ impl Protocols {
 }
 
 impl Report {
-    /// `None` if the configured settings apply as they are. An address in `-C` can belong to another listener.
+    /// `None` if the configured settings apply unchanged. An address in `-C` can belong to another listener.
     fn fit(&self, node: &Node, configured: &Security, is_inherited: bool) -> Option<Fit> {
         let is_discovered = node.found.is_some();
         let applies = if is_inherited {

@@ -202,13 +202,13 @@ impl<'a> Entry<'a> {
         matches!(self.role, Role::FailedExit | Role::ServiceFailure)
     }
 
-    /// A ZooKeeper broker has the id -1 until it has generated one.
     pub(super) fn is_about_own_request(&self) -> bool {
         ["clientId=kraft-check", "softwareName=kraft-check"]
             .iter()
             .any(|it| self.message.contains(it))
     }
 
+    /// A ZooKeeper broker has the id -1 until it has generated one.
     pub(super) fn node_id(&self) -> Option<NodeId> {
         let (_, rest) = SERVERS.iter().find_map(|prefix| self.message.split_once(prefix))?;
         rest.split_once(']')?.0.parse().ok().filter(|id| *id >= 0)

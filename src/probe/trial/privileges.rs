@@ -1,4 +1,4 @@
-//! Tests the rights of the logins that a gate has, if no former file shows whom the node has admitted so far.
+//! Tests the rights of the logins that a gate has, if no former file shows which users the node accepts.
 //!
 //! A super user of any node can create ACLs for the whole cluster, so it gains nothing at another node.
 
@@ -134,7 +134,7 @@ impl<'a> Test<'a> {
     }
 
     fn note(self, result: Result<Privilege, Error>, trial: &Trial, found: &mut Privileges) {
-        // Either the user is a super user, or the next file takes all rights from everybody else.
+        // Either the user is a super user, or the next file takes all rights from all other users.
         let is_exempt = self.node.node_kind == NodeKind::Broker && !trial.traits.contains(&Trait::AllowsEveryone);
         match result {
             Ok(Privilege::SuperUser) => _ = found.super_users.insert(self.principal),

@@ -1,7 +1,7 @@
-//! Whom the listeners of a node admit with the next file.
+//! Which clients the listeners of a node accept with the next file.
 //!
 //! These rules fail closed: a change of a setting for TLS, SASL or principals counts, unless [`HARMLESS`] lists it or no
-//! listener applies it. Only a change that was seen counts, so a value that Kafka hides needs the former file.
+//! listener applies it. Only a visible change counts, so a value that Kafka hides needs the former file.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ const INLINE_TRUSTSTORE: &str = "ssl.truststore.certificates";
 /// The beginnings of the names that can decide who gets in, and as which user.
 const FAMILIES: [&str; 4] = ["principal.", "sasl.", "security.providers", "ssl."];
 
-/// The beginnings of the names that admit nobody.
+/// The beginnings of the names that can't let a new user in.
 const HARMLESS: [&str; 29] = [
     // Other rules of this file and of `gains.rs` judge these.
     "sasl.enabled.mechanisms",
