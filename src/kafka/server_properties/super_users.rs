@@ -26,25 +26,30 @@ pub struct Gains {
     pub other_modules: BTreeSet<String>,
 }
 
-/// The beginnings of the options that only say how the node itself logs in, and of the users, which are compared by name.
-const HARMLESS_OPTIONS: [&str; 16] = [
-    "client",
+/// The options that only say how the node itself logs in.
+const HARMLESS_OPTIONS: [&str; 19] = [
+    "clientId",
+    "clientSecret",
     "debug",
     "doNotPrompt",
-    "extension_",
     "isInitiator",
     "keyTab",
     "password",
     "principal",
     "refreshKrb5Config",
-    "renew",
+    "renewTGT",
+    "renewTicket",
     "scope",
     "serviceName",
     "storeKey",
     "ticketCache",
-    "unsecuredLogin",
-    "use",
+    "tokenauth",
+    "useKeyTab",
+    "useTicketCache",
+    "username",
 ];
+/// The beginnings of more such options, and of the users, which are compared by name.
+const HARMLESS_PREFIXES: [&str; 3] = ["extension_", "unsecuredLogin", "user_"];
 
 impl ServerProperties {
     pub(crate) fn gains_in(&self, next: &Self) -> Gains {
@@ -134,8 +139,11 @@ fn rules(modules: &[Module]) -> BTreeSet<(&str, &str)> {
         .filter(|it| !is_of_kafka(it))
         .map(|it| ("", it.full_class.as_str()));
     let options = modules.iter().flat_map(|module| module.options(""));
-    let is_rule = |(name, _): &(&str, &str)| !HARMLESS_OPTIONS.iter().any(|it| name.starts_with(it));
-    plug_ins.chain(options.filter(is_rule)).collect()
+    plug_ins.chain(options.filter(|(name, _)| !is_harmless(name))).collect()
+}
+
+fn is_harmless(option: &str) -> bool {
+    HARMLESS_OPTIONS.contains(&option) || HARMLESS_PREFIXES.iter().any(|it| option.starts_with(it))
 }
 
 #[cfg(test)]
@@ -191,6 +199,12 @@ mod tests {
             wide.clone(),
         ];
         assert_eq!(other.map(|it| modules(&it)), [1, 1, 0]);
+        for option in ["userProvider", "userFilter", "useSSL", "passwordFile", "principalClass"] {
+            assert_eq!(modules(&narrow.replace("user_a", option)), 1, "{option}");
+        }
+        for option in ["username", "password", "useKeyTab", "clientSecret", "extension_a"] {
+            assert_eq!(modules(&narrow.replace("user_a", option)), 0, "{option}");
+        }
         for (before, after) in [(&wide, &narrow), (&wide, &wide), (&narrow, &narrow)] {
             assert_eq!(gains(before, after), (vec![], false, vec![]));
         }
