@@ -44,12 +44,7 @@ fn outlast_comparison(cluster: &TwoBrokers) {
         "-b",
         &lab.broker(1).to_string(),
     ]);
-    // The last broker only gets its metadata afterward. Until then, its replicas can leave the impact unknown.
-    assert!(matches!(pager.status.code(), Some(0 | 3)), "{pager:?}");
-    assert!(
-        !String::from_utf8_lossy(&pager.stdout).contains("roll back"),
-        "{pager:?}"
-    );
+    assert_eq!(pager.status.code(), Some(0), "{pager:?}");
     let answer = lab.ask("stage brokers-in-migration --wait --timeout 3m");
     assert_eq!(answer["exit_code"], 0, "{answer:#}");
 }
