@@ -12,6 +12,7 @@ pub mod mcp;
 mod observe;
 mod one_shot;
 
+mod reading;
 pub mod rehearse;
 mod runtime;
 mod server_file;

@@ -30,6 +30,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::cli::args::ProbeArgs;
 use crate::cli::config::client::ConfigMessages;
 use crate::cli::config::{self, CliError, Input, Live, RECORDING_LIMIT};
+use crate::commands::reading::with_progress;
 use crate::commands::runtime::with_runtime;
 use crate::commands::server_file::ServerFile;
 use crate::commands::{Goal, soak, watch};
@@ -153,7 +154,7 @@ pub(super) fn observe_or_load(
                     None => Ok(snapshot_without_goal(&pool, plan.clone(), expected, deadline, missing_content).await),
                 }
             };
-            let snapshot = with_runtime(async {
+            let work = async {
                 let mut snapshot = observe(&plan).await?;
                 if watches && let Some(brokers) = watch::other_brokers(&plan.brokers, &snapshot) {
                     snapshot = observe(&Plan {
@@ -173,7 +174,8 @@ pub(super) fn observe_or_load(
                     Box::pin(file.add_to(&mut snapshot, Some(*node), None, &pool, &plan)).await?;
                 }
                 Ok::<_, CliError>(snapshot)
-            })??;
+            };
+            let snapshot = with_runtime(with_progress(Box::pin(work), listener))??;
             (snapshot, notices.all_warnings(), Some(access))
         }
     };

@@ -11,6 +11,7 @@ use crate::cli::waiting::WaitArgs;
 use crate::commands::hooks::Hooks;
 use crate::commands::observe::{Purpose, can_read_more_as_node, is_content_due, is_node_away, remark, snapshot_for};
 use crate::commands::one_shot::with_connection;
+use crate::commands::reading::{Reading, TICK};
 use crate::commands::runtime::{block_on, interrupted_error};
 use crate::commands::{CommandOutput, Goal, RunResult, soak};
 use crate::facts::migration_state::is_migrated;
@@ -29,9 +30,6 @@ use crate::report::exit::Exit;
 use crate::report::settings::{Origin, Settings};
 use crate::report::wait::WaitEnd;
 use crate::report::{Report, Verdict, exit};
-
-/// Interval of progress updates.
-const TICK: Duration = Duration::from_millis(250);
 
 pub(crate) fn run(args: &WaitArgs, settings: &Settings, listener: &mut dyn Listener) -> RunResult {
     soak::refuse_replacement(&args.probe, None)?;
@@ -316,6 +314,7 @@ impl Waiter {
     ) -> (T, Duration) {
         let mut work = pin!(work);
         let mut ticks = interval(TICK);
+        let reading = Reading::begin();
         let mut woke = Instant::now();
         let mut suspended = Duration::ZERO;
         loop {
@@ -326,7 +325,10 @@ impl Waiter {
                     None
                 }
                 _ = ticks.tick() => {
-                    listener.on_tick(self.wait.progress(self.began.elapsed()));
+                    match reading.progress() {
+                        Some(progress) => listener.on_read(progress),
+                        None => listener.on_tick(self.wait.progress(self.began.elapsed())),
+                    }
                     None
                 }
             };

@@ -1,5 +1,6 @@
 //! What a connection reads from and writes to: TCP, TLS, or the memory of a test.
 
+use std::cell::Cell;
 use std::net::SocketAddr;
 
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream};
@@ -24,4 +25,18 @@ impl Stream for DuplexStream {
     fn peer(&self) -> Option<SocketAddr> {
         None
     }
+}
+
+thread_local! {
+    /// All connections of a cluster are served by one thread.
+    static RECEIVED: Cell<usize> = const { Cell::new(0) };
+}
+
+pub(crate) fn count_received(bytes: usize) {
+    RECEIVED.set(RECEIVED.get().wrapping_add(bytes));
+}
+
+/// The bytes from Kafka and ZooKeeper so far.
+pub(crate) fn received() -> usize {
+    RECEIVED.get()
 }

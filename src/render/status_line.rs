@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::facts::subject::Subject;
 use crate::questions::wait::Rules;
-use crate::questions::wait::event::{FailingCheck, ProbeSummary, WaitProgress};
+use crate::questions::wait::event::{FailingCheck, ProbeSummary, ReadProgress, WaitProgress};
 use crate::render::human::word;
 use crate::render::layout::{format_duration, list};
 use crate::report::{Progress, Verdict};
@@ -44,6 +44,14 @@ pub fn status_line(progress: WaitProgress<'_>, room: usize) -> String {
         .map(format_line)
         .find(|line| fits(line, room))
         .unwrap_or_else(|| cut(&format_line(0), room))
+}
+
+pub(crate) fn reading_line(ReadProgress { elapsed, bytes }: ReadProgress, room: usize) -> String {
+    let megabytes = format!("{}.{}", bytes / 1_000_000, bytes / 100_000 % 10);
+    cut(
+        &format!("{}{BETWEEN}reading the cluster: {megabytes} MB", seconds(elapsed)),
+        room,
+    )
 }
 
 fn bar(Progress { passed, of: total }: Progress) -> String {

@@ -5,8 +5,9 @@ use std::time::Duration;
 use crate::cli::output_flag::OutputArgs;
 use crate::cli::streams::LiveOutput;
 use crate::questions::wait::Next;
-use crate::questions::wait::event::{Event, EventKind, HookResult, Listener, WaitProgress};
+use crate::questions::wait::event::{Event, EventKind, HookResult, Listener, ReadProgress, WaitProgress};
 use crate::render::human::event::timed_line;
+use crate::render::status_line::reading_line;
 use crate::render::{human, json, remark, status_line};
 use crate::report::Verdict;
 
@@ -121,6 +122,12 @@ impl Listener for WaitReporter<'_> {
             if let OnStderr::Lines { last_line_at } = &mut self.on_stderr {
                 *last_line_at = event.elapsed;
             }
+        }
+    }
+
+    fn on_read(&mut self, progress: ReadProgress) {
+        if let (OnStderr::Terminal { .. }, Some(width)) = (&self.on_stderr, self.live_output.line_width()) {
+            self.live_output.status_line(&reading_line(progress, width));
         }
     }
 

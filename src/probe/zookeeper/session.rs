@@ -12,7 +12,7 @@ use crate::kafka::connection::Limits;
 use crate::kafka::io_errors::from_io_error;
 use crate::kafka::response::Timestamp;
 use crate::kafka::security::SaslExchange;
-use crate::kafka::stream::Stream;
+use crate::kafka::stream::{Stream, count_received};
 use crate::kafka::{Error, ErrorKind};
 
 /// ZooKeeper drops the session after this time if closing it fails.
@@ -369,7 +369,8 @@ impl Session {
             }
             let mut response = BytesMut::zeroed(length);
             let result = reader.read_exact(&mut response).await;
-            result.map(|_| response.freeze()).map_err(|error| from_io_error(&error))
+            count_received(result.map_err(|error| from_io_error(&error))?);
+            Ok(response.freeze())
         };
         tokio::select! {
             biased;

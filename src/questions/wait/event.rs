@@ -22,7 +22,16 @@ pub trait Listener {
     /// Called several times per second, to refresh progress displays.
     fn on_tick(&mut self, _progress: WaitProgress<'_>) {}
 
+    /// Replaces the ticks during a long read, also outside a wait.
+    fn on_read(&mut self, _progress: ReadProgress) {}
+
     fn on_event(&mut self, event: &Event);
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct ReadProgress {
+    pub elapsed: Duration,
+    pub bytes: usize,
 }
 
 #[derive(Debug, Clone)]
