@@ -285,6 +285,11 @@ take_stage() { # stage, flags
     await_stage "$@"
 }
 
+# cron starts the script on all hosts in the same second, and each gate reads the metadata log from one controller.
+spread_hosts() {
+    sleep $((${node#*/} / 5 % 30)) 9>&-
+}
+
 main() {
     if [ "${1:-}" = --help ] || [ "${1:-}" = -h ]; then
         usage
@@ -314,6 +319,7 @@ main() {
         stop 0 "$finished"
     fi
     require_working_login
+    spread_hosts
 
     case $node in
     broker/*)
