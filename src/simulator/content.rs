@@ -14,7 +14,7 @@ use crate::simulator::topics::Topic;
 /// The data of each znode by its path. A parent needn't exist to have children.
 pub type Znodes = BTreeMap<String, String>;
 
-pub(crate) fn topic_id(name: &str) -> [u8; 16] {
+pub fn topic_id(name: &str) -> [u8; 16] {
     (u128::from(crc32c::crc32c(name.as_bytes())) << 32 | name.len() as u128).to_be_bytes()
 }
 

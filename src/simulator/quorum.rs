@@ -360,7 +360,7 @@ impl Quorum {
     }
 
     /// The controllers that have the whole log get the records at once.
-    pub(crate) fn commit(&mut self, records: Vec<Record>) {
+    pub fn commit(&mut self, records: Vec<Record>) {
         let end = self.log.end();
         self.append(records);
         for controller in self

@@ -7,10 +7,8 @@
 #   sh tests/figures/run.sh growth       updates only the table of all commands at ten times the size
 #   sh tests/figures/run.sh kcat         updates only the tables of a million partitions and of long metrics pages
 #   sh tests/figures/run.sh rounds       updates only the table of --at-once
-#   sh tests/figures/run.sh topics       updates only the tables of many topics
-#   sh tests/figures/run.sh topic-ids    updates only the table of their ids
-#   sh tests/figures/run.sh next-file    updates only the table of --server-properties
-#   sh tests/figures/run.sh plan         updates only the table of plan
+#   sh tests/figures/run.sh large        updates only the tables of the large real cluster
+#   sh tests/figures/run.sh next-file    updates only the tables of --server-properties
 #   sh tests/figures/run.sh round-trips  updates only the table of round trips
 #   sh tests/figures/run.sh smoke        tests the measurement with a debug build and 10 brokers; updates nothing
 #
@@ -55,7 +53,7 @@ if [ -z "${KRAFT_CHECK_TEST_BINARY:-}" ]; then
 fi
 cargo build --quiet --locked --release --package kraft-check-figures
 case $sizes in
-[0-9]* | real) cargo build --quiet --locked --test real_kafka ;;
+[0-9]* | real | large) cargo build --quiet --locked --test real_kafka ;;
 esac
 
 "$target/release/kraft-check-figures" "$KRAFT_CHECK_TEST_BINARY" "$scratch" "$sizes"

@@ -1,9 +1,10 @@
 //! A real cluster for the measurements in `tests/figures`.
 
+mod large;
 mod loops;
 
 use std::fmt::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Output;
 use std::time::{Duration, Instant};
 use std::{env, fs, thread};
@@ -48,10 +49,15 @@ fn a_cluster_to_be_measured() {
         "classes={classes}\nbroker={}\ncontroller={controller}\n",
         cluster.endpoint(1)
     );
+    publish(&file, &told);
+}
+
+/// Returns once the reader has deleted the file.
+fn publish(file: &Path, text: &str) {
     // Rename the complete file, because it is read as soon as it exists.
     let partial = file.with_extension("partial");
-    fs::write(&partial, told)
-        .and_then(|()| fs::rename(&partial, &file))
+    fs::write(&partial, text)
+        .and_then(|()| fs::rename(&partial, file))
         .expect("the file can be written");
     while file.exists() {
         thread::sleep(Duration::from_millis(100));

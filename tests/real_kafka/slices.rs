@@ -9,7 +9,11 @@ use support::slices::{listed_tests, unsliced_tests};
 fn every_ignored_test_is_in_a_slice() {
     let mut unsliced = unsliced_tests("real_kafka");
     // The slice `figures` starts this cluster from its own program.
-    unsliced.retain(|test| !include_str!("../figures/src/kafka.rs").contains(&format!("\"{test}\"")));
+    let programs = concat!(
+        include_str!("../figures/src/kafka.rs"),
+        include_str!("../figures/src/large.rs")
+    );
+    unsliced.retain(|test| !programs.contains(&format!("\"{test}\"")));
     assert!(
         unsliced.is_empty(),
         "add these tests to tests/slices.txt: {unsliced:#?}"

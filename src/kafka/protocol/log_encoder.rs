@@ -209,7 +209,7 @@ pub(crate) fn list<T>(fields: &mut Vec<u8>, elements: &[T], write: impl Fn(&mut 
     }
 }
 
-pub(crate) fn text(fields: &mut Vec<u8>, text: &str) {
+pub fn text(fields: &mut Vec<u8>, text: &str) {
     varint(fields, text.len() as u64 + 1);
     fields.extend(text.as_bytes());
 }

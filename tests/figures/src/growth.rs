@@ -7,7 +7,7 @@ use std::path::Path;
 use crate::spent::{Spent, Summary, program, ratio, run, run_with_request, run_with_verdict};
 use crate::{CONFIG, Places, Shape, Topics};
 
-const MCP: &str = "mcp";
+pub(crate) const MCP: &str = "mcp";
 const MCP_REQUEST: &str = r#"{"jsonrpc":"2.0","id":1,"method":"tools/call","params":{"name":"kraft_status"}}"#;
 /// The snapshot is saved before it is read.
 const COMMANDS: [&str; 16] = [
@@ -36,16 +36,11 @@ struct Axis {
     shape: fn(u32) -> Shape,
 }
 
-const AXES: [Axis; 4] = [
+const AXES: [Axis; 3] = [
     Axis {
         name: "brokers",
         usual: 100,
         shape: |brokers| Shape::of(brokers, Topics::Migrated(100)),
-    },
-    Axis {
-        name: "partitions",
-        usual: 10_000,
-        shape: |partitions| Shape::of(30, Topics::Migrated(partitions.div_ceil(10))),
     },
     Axis {
         name: "stopped brokers, a third of all",
@@ -103,18 +98,25 @@ pub(crate) fn ballast_table(places: &Places, divisor: u32, rounds: usize) -> Str
 
 fn measure(places: &Places, shape: Shape, commands: &[&str], rounds: usize) -> Vec<Vec<Spent>> {
     let _cluster = places.start(shape);
-    let once = |command: &str| {
-        if command == MCP {
-            run_with_request(places.command(MCP), MCP_REQUEST)
-        } else {
-            run_with_verdict(places.command(command))
-        }
-    };
-    let repeat = |command: &&str| (0..rounds).map(|_| once(command)).collect();
+    let repeat = |command: &&str| (0..rounds).map(|_| once(places, command)).collect();
     commands.iter().map(repeat).collect()
 }
 
-fn growth(small: &[Spent], large: &[Spent]) -> String {
+pub(crate) fn once(places: &Places, command: &str) -> Spent {
+    if command == MCP {
+        run_with_request(places.command(MCP), MCP_REQUEST)
+    } else {
+        run_with_verdict(places.command(command))
+    }
+}
+
+pub(crate) fn kcat(places: &Places) -> Spent {
+    let mut command = program(Path::new("kcat"), &places.scratch);
+    command.args(["-L", "-m", "300", "-b", &first_broker(places)]);
+    run(command)
+}
+
+pub(crate) fn growth(small: &[Spent], large: &[Spent]) -> String {
     let [from, to] = [small, large].map(|runs| Summary::of(runs).cpu_ms);
     format!("{from:.0} to {to:.0} ({:.1})", ratio(large, small, |it| it.cpu_ms))
 }
@@ -127,13 +129,8 @@ pub(crate) fn kcat_table(places: &Places, partitions: &[u32], rounds: usize) -> 
             has_stopped_rack: down > 0,
             ..Shape::of(30, Topics::OnBrokers(count / 10))
         });
-        let kcat = || {
-            let mut command = program(Path::new("kcat"), &places.scratch);
-            command.args(["-L", "-m", "300", "-b", &first_broker(places)]);
-            command
-        };
         let (ours, theirs): (Vec<Spent>, Vec<Spent>) = (0..rounds)
-            .map(|_| (run_with_verdict(places.command("health")), run(kcat())))
+            .map(|_| (run_with_verdict(places.command("health")), kcat(places)))
             .unzip();
         let Summary { cpu_ms, peak_mb, .. } = Summary::of(&ours);
         let cpu = ratio(&ours, &theirs, |it| it.cpu_ms);

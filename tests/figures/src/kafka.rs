@@ -4,9 +4,9 @@
 use std::collections::HashMap;
 use std::fmt::Write as _;
 use std::fs;
-use std::path::Path;
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use crate::Places;
 use crate::spent::{Spent, Summary, program, ratio, run};
@@ -14,7 +14,6 @@ use crate::spent::{Spent, Summary, program, ratio, run};
 const ROUNDS: usize = 7;
 /// The row that the ratios compare with.
 const KCAT: usize = 2;
-const PATIENCE: Duration = Duration::from_mins(5);
 
 /// Defaults of `kafka-run-class.sh`.
 const JVM: [&str; 6] = [
@@ -64,34 +63,54 @@ fn measured_by(test: &str, places: &Places) -> String {
     fs::read_to_string(file).expect("the tables")
 }
 
+/// A test that runs a real cluster, and describes it in a file. The cluster continues when that file is deleted.
+pub(crate) struct RealCluster {
+    test: Child,
+    file: PathBuf,
+}
+
+impl RealCluster {
+    pub(crate) fn start(test: &str, places: &Places, variables: &[(&str, String)]) -> Self {
+        let file = places.scratch.join("real-kafka");
+        let mut cargo = real_test(test, &file);
+        cargo
+            .envs(variables.iter().cloned())
+            .env("KRAFT_CHECK_TEST_BINARY", &places.program);
+        let test = cargo.stdout(Stdio::null()).stdin(Stdio::null()).spawn();
+        Self {
+            test: test.expect("cargo starts"),
+            file,
+        }
+    }
+
+    /// Waits for the next phase, whose description `measure` gets.
+    pub(crate) fn in_next_phase<T>(&mut self, measure: impl FnOnce(&str) -> T) -> T {
+        while !self.file.exists() {
+            assert!(
+                self.test.try_wait().expect("the test").is_none(),
+                "the cluster has failed"
+            );
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        let result = measure(&fs::read_to_string(&self.file).expect("the description"));
+        fs::remove_file(&self.file).expect("the file can be deleted");
+        result
+    }
+
+    pub(crate) fn finish(mut self) {
+        assert!(
+            self.test.wait().expect("the test").success(),
+            "the cluster stops without errors"
+        );
+    }
+}
+
 pub(crate) fn table(places: &Places) -> String {
     eprintln!("a real cluster");
-    let told = places.scratch.join("real-kafka");
-    let _ = fs::remove_file(&told);
-    let mut cargo = real_test("figures::a_cluster_to_be_measured", &told);
-    let mut test = cargo
-        .stdout(Stdio::null())
-        .stdin(Stdio::null())
-        .spawn()
-        .expect("cargo starts");
-    let began = Instant::now();
-    while !told.exists() {
-        assert!(
-            test.try_wait().expect("the test").is_none(),
-            "the cluster does not start: {cargo:?}"
-        );
-        assert!(began.elapsed() < PATIENCE, "the cluster does not start");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    let lines = fs::read_to_string(&told).expect("where the cluster is");
-    let cluster: HashMap<&str, &str> = lines.lines().filter_map(|line| line.split_once('=')).collect();
-    let table = ask(places, &cluster);
-    // Deleting the file stops the cluster.
-    fs::remove_file(&told).expect("the file can be deleted");
-    assert!(
-        test.wait().expect("the test").success(),
-        "the cluster stops without errors"
-    );
+    let mut cluster = RealCluster::start("figures::a_cluster_to_be_measured", places, &[]);
+    let table =
+        cluster.in_next_phase(|lines| ask(places, &lines.lines().filter_map(|line| line.split_once('=')).collect()));
+    cluster.finish();
     table
 }
 

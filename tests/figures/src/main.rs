@@ -3,13 +3,12 @@
 mod brokers;
 mod growth;
 mod kafka;
+mod large;
 mod next_file;
-mod plan;
 mod round_trips;
 mod rounds;
 mod spent;
 mod tables;
-mod topics;
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -21,7 +20,6 @@ use spent::{Server, program};
 const CONFIG: &str = "kraft-check.toml";
 const FLEETS: [u16; 3] = [50, 200, 1_000];
 const PARTITIONS: [u32; 2] = [100_000, 1_000_000];
-const TOPICS: [u32; 3] = [2_000, 10_000, 20_000];
 
 /// The number of topics with ten partitions each.
 #[derive(Clone, Copy)]
@@ -29,8 +27,8 @@ enum Topics {
     OnBrokers(u32),
     /// They are also in the metadata log and in ZooKeeper.
     Migrated(u32),
-    /// The migration hasn't begun.
-    InZookeeper(u32),
+    /// With the ACLs and users of the large real cluster.
+    LikeReal(u32),
 }
 
 /// A simulated cluster.
@@ -74,7 +72,7 @@ impl Places {
         nodes.args(shape.topics.map(|topics| match topics {
             Topics::OnBrokers(count) => format!("topics={count}"),
             Topics::Migrated(count) => format!("migrated={count}"),
-            Topics::InZookeeper(count) => format!("unmigrated={count}"),
+            Topics::LikeReal(count) => format!("like-real={count}"),
         }));
         nodes.args(shape.has_stopped_rack.then_some("stopped-racks=1"));
         nodes.args((shape.page_lines > 0).then(|| format!("page-lines={}", shape.page_lines)));
@@ -96,7 +94,7 @@ fn main() {
     let words: Vec<String> = env::args().skip(1).collect();
     let [program, scratch, sizes] = words.as_slice() else {
         panic!(
-            "kraft-check-figures PROGRAM SCRATCH smoke|real|growth|kcat|rounds|topics|topic-ids|next-file|plan|round-trips|BROKERS,BROKERS"
+            "kraft-check-figures PROGRAM SCRATCH smoke|real|growth|kcat|rounds|large|next-file|round-trips|BROKERS,BROKERS"
         )
     };
     let places = Places {
@@ -105,12 +103,9 @@ fn main() {
     };
     if sizes == "smoke" {
         println!("{}", brokers::table(&places, &[10], 1));
-        println!("{}", topics::restart_table(&places, &[100], 1));
-        println!("{}", topics::content_table(&places, &[100], 1));
-        println!("{}", topics::ids_table(&places, &[100], 1));
         println!("{}", rounds::table(&places, &[10], 1));
-        println!("{}", plan::table(&places, &[10], 1));
         println!("{}", next_file::table(&places, 10, 1));
+        println!("{}", next_file::disk_table(&places, 10));
         println!("{}", round_trips::table(&places, 1));
         println!("{}", growth::table(&places, 30, 1));
         println!("{}", growth::ballast_table(&places, 30, 1));
@@ -135,23 +130,18 @@ fn main() {
             ("loop", kafka::loop_table(&places)),
         ]);
     }
-    if sizes == "plan" {
-        return tables::write(&[("plan", plan::table(&places, &FLEETS, 3))]);
-    }
     if sizes == "next-file" {
-        return tables::write(&[("next-file", next_file::table(&places, 50, 11))]);
+        return tables::write(&[
+            ("next-file", next_file::table(&places, 50, 11)),
+            ("large-disk", next_file::disk_table(&places, 5_000)),
+        ]);
     }
     if sizes == "rounds" {
         return tables::write(&[("rounds", rounds::table(&places, &FLEETS, 5))]);
     }
-    if sizes == "topics" {
-        return tables::write(&[
-            ("topics", topics::restart_table(&places, &TOPICS, 5)),
-            ("content", topics::content_table(&places, &TOPICS, 5)),
-        ]);
-    }
-    if sizes == "topic-ids" {
-        return tables::write(&[("topic-ids", topics::ids_table(&places, &TOPICS, 3))]);
+    tables::write(&large::tables(&places));
+    if sizes == "large" {
+        return;
     }
     let sizes: Vec<u16> = sizes
         .split(',')
@@ -161,12 +151,9 @@ fn main() {
         ("kafka", kafka::table(&places)),
         ("one-address", kafka::one_address_tables(&places)),
         ("loop", kafka::loop_table(&places)),
-        ("topics", topics::restart_table(&places, &TOPICS, 5)),
-        ("content", topics::content_table(&places, &TOPICS, 5)),
-        ("topic-ids", topics::ids_table(&places, &TOPICS, 3)),
         ("rounds", rounds::table(&places, &FLEETS, 5)),
         ("next-file", next_file::table(&places, 50, 11)),
-        ("plan", plan::table(&places, &FLEETS, 3)),
+        ("large-disk", next_file::disk_table(&places, 5_000)),
         ("round-trips", round_trips::table(&places, 5)),
         ("growth", growth::table(&places, 1, 3)),
         ("kcat", growth::kcat_table(&places, &PARTITIONS, 3)),

@@ -2,14 +2,15 @@
 
 use std::fmt::Write as _;
 use std::fs;
+use std::sync::Arc;
 use std::time::Duration;
 
-use support::distance::relay;
+use support::distance::{Link, relay_over};
 
 use crate::spent::{Spent, Summary, run};
 use crate::{CONFIG, Places};
 
-const ROUND_TRIP: Duration = Duration::from_millis(100);
+pub(crate) const ROUND_TRIP: Duration = Duration::from_millis(100);
 const QUESTIONS: [&str; 4] = [
     "stage brokers-migrated",
     "health",
@@ -22,14 +23,7 @@ pub(crate) fn table(places: &Places, repetitions: usize) -> String {
     // In the first seconds of a cluster, `health` takes a second probe.
     run(places.command("wait health --stable-for 15s"));
     let config = fs::read_to_string(places.scratch.join(CONFIG)).expect("the config file");
-    let flags = |to_kafka, to_zookeeper| {
-        let [brokers, controllers] =
-            ["bootstrap-server", "bootstrap-controller"].map(|key| relays(&config, key, to_kafka));
-        format!(
-            "-b {brokers} -C {controllers} --zookeeper {}",
-            relays(&config, "# zookeeper", to_zookeeper)
-        )
-    };
+    let flags = |to_kafka, to_zookeeper| through(&config, &delayed(to_kafka), &delayed(to_zookeeper));
     let networks = [
         flags(Duration::ZERO, Duration::ZERO),
         flags(ROUND_TRIP, Duration::ZERO),
@@ -48,12 +42,40 @@ pub(crate) fn table(places: &Places, repetitions: usize) -> String {
     text
 }
 
+pub(crate) fn delayed(delay: Duration) -> Arc<Link> {
+    Arc::new(Link {
+        delay,
+        ..Link::default()
+    })
+}
+
+/// The flags that reach each node of the config file through a relay.
+pub(crate) fn through(config: &str, to_kafka: &Arc<Link>, to_zookeeper: &Arc<Link>) -> String {
+    let flags = [
+        ("bootstrap-server", to_kafka),
+        ("bootstrap-controller", to_kafka),
+        ("zookeeper", to_zookeeper),
+    ];
+    let flags = flags.map(|(key, link)| Some(format!("--{key}={}", relays(config, key, link)?)));
+    Vec::from_iter(flags.into_iter().flatten()).join(" ")
+}
+
 /// Starts a relay for each address of this key, and returns their addresses with the same ids.
-fn relays(config: &str, key: &str, delay: Duration) -> String {
-    let line = config.lines().find(|line| line.starts_with(key)).expect("the key");
-    let entries = line.split('"').skip(1).step_by(2).map(|entry| {
+fn relays(config: &str, key: &str, link: &Arc<Link>) -> Option<String> {
+    let entries = values(config, key)?.map(|entry| {
         let (id, address) = entry.split_at(entry.find('@').map_or(0, |at| at + 1));
-        format!("{id}{}", relay(address.parse().expect("an address"), delay))
+        format!(
+            "{id}{}",
+            relay_over(address.parse().expect("an address"), Arc::clone(link))
+        )
     });
-    entries.collect::<Vec<_>>().join(",")
+    Some(entries.collect::<Vec<_>>().join(","))
+}
+
+/// The key can also be in a comment.
+pub(crate) fn values<'a>(config: &'a str, key: &str) -> Option<impl Iterator<Item = &'a str> + use<'a>> {
+    let line = config
+        .lines()
+        .find(|line| line.trim_start_matches("# ").starts_with(key))?;
+    Some(line.split('"').skip(1).step_by(2))
 }

@@ -67,6 +67,10 @@ pub(crate) fn run_with_verdict(command: Command) -> Spent {
     measure(command, &[0, 1, 2, 3, 4], |_| ())
 }
 
+pub(crate) fn printed(mut command: Command) -> String {
+    String::from_utf8(command.stdout(Stdio::piped()).output().expect("an answer").stdout).expect("text")
+}
+
 /// Sends one line to a server, and ends its input after the result. The figures include its child processes.
 pub(crate) fn run_with_request(mut command: Command, request: &str) -> Spent {
     command.stdin(Stdio::piped()).stdout(Stdio::piped());

@@ -3,7 +3,7 @@
 //!
 //! - `topics`: so many topics, which only the brokers report
 //! - `migrated`: so many topics, which are also in the metadata log and in ZooKeeper
-//! - `unmigrated`: so many topics in a cluster before its migration
+//! - `like-real`: the content of the large real cluster with so many topics, before the first broker moves to KRaft
 //! - `stopped-racks`: the brokers of so many racks are down
 //! - `page-lines`: so many further lines on the metrics page of each broker
 
@@ -18,6 +18,8 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
+use kraft_check::kafka::protocol::Record;
+use kraft_check::kafka::protocol::log_encoder::text;
 use kraft_check::simulator::{Cluster, Mode, Partition, Rehearsal, Topic, Version, metrics, phases};
 
 const CONTROLLERS: u16 = 3;
@@ -62,19 +64,16 @@ fn main() -> io::Result<()> {
 
 fn prepare(cluster: &mut Cluster, brokers: i32, options: &Options<'_>) {
     // Reachable from any phase in a few steps, however many brokers there are.
-    let id = if options.contains_key("unmigrated") {
-        "nothing-begun"
-    } else {
-        "again-all-on-kraft"
-    };
-    let phase = phases(&[], &[]).into_iter().find(|phase| phase.id == id);
+    let phase = phases(&[], &[])
+        .into_iter()
+        .find(|phase| phase.id == "again-all-on-kraft");
     phase.expect("the phase").enter(cluster);
     for (name, count) in options {
         let topics = || Arc::new((0..*count).map(|number| topic(number, brokers)).collect());
         match *name {
             "topics" => cluster.topics = topics(),
-            "migrated" => migrate_again(cluster, topics()),
-            "unmigrated" => cluster.set_topics(topics()),
+            "migrated" => migrate_again(cluster, topics(), &[Mode::Migration, Mode::Kraft]),
+            "like-real" => imitate_real_cluster(cluster, *count),
             _ => {}
         }
     }
@@ -126,18 +125,86 @@ fn serve_long_pages(rehearsal: &Rehearsal, lines: i32) -> io::Result<String> {
 }
 
 /// Only the metadata migration writes topics to the simulated log.
-fn migrate_again(cluster: &mut Cluster, topics: Arc<Vec<Topic>>) {
+fn migrate_again(cluster: &mut Cluster, topics: Arc<Vec<Topic>>, modes: &[Mode]) {
     const SETTLE_MS: u64 = 5_000;
     cluster.reset();
     cluster.topics = topics;
     // The simulator would encode a snapshot again for each of its parts.
     cluster.quorum.snapshot_every = i32::MAX.into();
     cluster.start_controllers();
-    for mode in [Mode::Migration, Mode::Kraft] {
+    for mode in modes.iter().copied() {
         cluster.advance(SETTLE_MS);
         cluster.restart_brokers(mode);
     }
     cluster.advance(SETTLE_MS);
+}
+
+/// See `tests/real_kafka/figures/large.rs`.
+fn imitate_real_cluster(cluster: &mut Cluster, count: i32) {
+    let single_replicas = |number| {
+        let mut topic = topic(number, RACKS);
+        topic.min_in_sync = 1;
+        for partition in &mut topic.partitions {
+            partition.replicas.truncate(1);
+            partition.in_sync.truncate(1);
+        }
+        topic
+    };
+    migrate_again(
+        cluster,
+        Arc::new((0..count).map(single_replicas).collect()),
+        &[Mode::Migration],
+    );
+    let znodes = Arc::make_mut(&mut cluster.znodes);
+    let mut records = Vec::new();
+    for topic in cluster.topics.iter() {
+        let users = [0, 1, 2, 3].map(|number| format!("User:app-{number}"));
+        let acl =
+            |user| format!(r#"{{"principal":"{user}","permissionType":"Allow","operation":"Describe","host":"*"}}"#);
+        let acls = users.each_ref().map(acl).join(",");
+        znodes.insert(
+            format!("/kafka-acl/Topic/{}", topic.name),
+            format!(r#"{{"version":1,"acls":[{acls}]}}"#),
+        );
+        for user in users {
+            records.push(acl_record(records.len(), topic.name, &user));
+        }
+    }
+    for user in (0..count * 2 / 5).map(|number| format!("app-{number}")) {
+        let (salt, key) = ("A".repeat(32), "A".repeat(44));
+        let credential = format!("salt={salt},stored_key={key},server_key={key},iterations=4096");
+        let data = format!(r#"{{"version":1,"config":{{"SCRAM-SHA-256":"{credential}"}}}}"#);
+        znodes.insert(format!("/config/users/{user}"), data);
+        records.push(scram_record(&user));
+    }
+    for batch in records.chunks(1_000) {
+        cluster.quorum.commit(batch.to_vec());
+    }
+}
+
+/// `AccessControlEntryRecord.json`: allows Describe on one topic.
+fn acl_record(number: usize, topic: &str, user: &str) -> Record {
+    let mut fields = (number as u128).to_be_bytes().to_vec();
+    fields.push(2); // A topic
+    text(&mut fields, topic);
+    fields.push(3); // Literal
+    text(&mut fields, user);
+    text(&mut fields, "*");
+    fields.extend([8, 3, 0]); // Describe, allow, and no tagged fields
+    Record::Content(18, fields)
+}
+
+/// `UserScramCredentialRecord.json`, with zeros for the salt and the keys.
+fn scram_record(user: &str) -> Record {
+    let mut fields = Vec::new();
+    text(&mut fields, user);
+    fields.push(1); // SCRAM-SHA-256
+    for length in [24, 32, 32] {
+        text(&mut fields, &"\0".repeat(length));
+    }
+    fields.extend(4_096_i32.to_be_bytes());
+    fields.push(0); // No tagged fields
+    Record::Content(11, fields)
 }
 
 /// Exits when standard input closes, which happens when the parent process ends.
@@ -197,21 +264,21 @@ fn config(rehearsal: &Rehearsal, brokers: u16, broker_metrics: &str) -> String {
         .iter()
         .map(|(id, _, page)| format!("{id}=http://{page}/metrics"))
         .collect();
-    let mut text = String::new();
-    let _ = writeln!(text, "bootstrap-server = [{}]", quoted(servers));
-    let _ = writeln!(text, "bootstrap-controller = [{}]", quoted(voters));
-    let _ = writeln!(text, "metrics = [{}]", quoted(pages));
-    let _ = writeln!(text, "broker-metrics = \"{broker_metrics}\"");
-    let _ = writeln!(text, "expect-brokers = \"1-{brokers}\"");
+    let mut lines = String::new();
+    let _ = writeln!(lines, "bootstrap-server = [{}]", quoted(servers));
+    let _ = writeln!(lines, "bootstrap-controller = [{}]", quoted(voters));
+    let _ = writeln!(lines, "metrics = [{}]", quoted(pages));
+    let _ = writeln!(lines, "broker-metrics = \"{broker_metrics}\"");
+    let _ = writeln!(lines, "expect-brokers = \"1-{brokers}\"");
     let _ = writeln!(
-        text,
+        lines,
         "# zookeeper = \"{}\"",
         rehearsal.with(|cluster| cluster.zookeeper_connect.clone())
     );
     // Long timeouts, so that a busy machine makes a run slow instead of ending the measurement.
     let _ = writeln!(
-        text,
+        lines,
         "timeout = \"30m\"\nrequest-timeout = \"5m\"\npage-timeout = \"5m\""
     );
-    text
+    lines
 }

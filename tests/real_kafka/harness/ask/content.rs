@@ -3,15 +3,17 @@
 use std::net::SocketAddr;
 
 use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
+use kafka_protocol::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::{
-    AlterClientQuotasRequest, CreateAclsRequest, CreatePartitionsRequest, IncrementalAlterConfigsRequest, TopicName,
+    AlterClientQuotasRequest, AlterUserScramCredentialsRequest, CreateAclsRequest, CreatePartitionsRequest,
+    IncrementalAlterConfigsRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::{DENY, DESCRIBE, ask};
+use super::{ALLOW, DENY, DESCRIBE, TOPIC, ask, new_acl};
 
 /// `GROUP` of `ResourceType`.
 pub(crate) const GROUP: i8 = 3;
@@ -81,4 +83,29 @@ pub(crate) fn add_partitions(broker: SocketAddr, topic: &str, total: i32) {
     let request = CreatePartitionsRequest::default().with_topics(vec![topic.with_assignments(None)]);
     let answer = ask(broker, 3, &request.with_timeout_ms(10_000)).expect("a response");
     assert_eq!(answer.results[0].error_code, 0, "{answer:?}");
+}
+
+/// Allows Describe on each topic for each of the users.
+pub(crate) fn allow_all(broker: SocketAddr, topics: &[String], users: &[String]) {
+    let acl = |topic: &String, user: &String| new_acl(&format!("User:{user}"), TOPIC, topic, DESCRIBE, ALLOW).creations;
+    let acls = topics
+        .iter()
+        .flat_map(|topic| users.iter().flat_map(move |user| acl(topic, user)));
+    let answer = ask(broker, 3, &CreateAclsRequest::default().with_creations(acls.collect())).expect("a response");
+    assert!(answer.results.iter().all(|it| it.error_code == 0), "{answer:?}");
+}
+
+/// No client can log in with these credentials.
+pub(crate) fn add_scram_users(controller: SocketAddr, users: &[String]) {
+    let credential = |user: &String| {
+        ScramCredentialUpsertion::default()
+            .with_name(text(user))
+            .with_mechanism(1)
+            .with_iterations(4_096)
+            .with_salt(vec![1; 26].into())
+            .with_salted_password(vec![2; 32].into())
+    };
+    let request = AlterUserScramCredentialsRequest::default().with_upsertions(users.iter().map(credential).collect());
+    let answer = ask(controller, 0, &request).expect("a response");
+    assert!(answer.results.iter().all(|it| it.error_code == 0), "{answer:?}");
 }
