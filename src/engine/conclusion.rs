@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use crate::engine::addendum::{Addendum, Objection, Weight};
-use crate::engine::advice::actions::pass_on_waivers;
+use crate::engine::advice::actions::{add_wait, pass_on_waivers};
 use crate::engine::advice::last_resort::{await_step, solve};
 use crate::engine::advice::missing_flag::add_flag;
 use crate::engine::assumptions::assumptions;
@@ -187,7 +187,9 @@ pub(crate) fn conclude(mut case: Case<'_>, inquiry: &impl Inquiry, mut addendum:
             case.view(),
         );
     }
+    let is_on_way_out = inquiry.is_way_out() && conclusion.verdict != Verdict::Done;
     for action in &mut conclusion.actions {
+        add_wait(action, is_on_way_out.then_some(&case.question));
         pass_on_waivers(action, &case.question, case.view());
     }
     report(case, inquiry, conclusion, addendum)

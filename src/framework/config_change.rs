@@ -21,7 +21,7 @@ pub struct ConfigChange {
     #[serde(skip)]
     pub copy: BTreeMap<String, String>,
     /// Whether `set` is a complete new file instead of changes to an existing one.
-    #[serde(skip)]
+    #[serde(rename = "new_file", skip_serializing_if = "std::ops::Not::not")]
     pub is_new_file: bool,
     /// The variable for each property, if the file has the variables of a container.
     #[serde(skip)]

@@ -21,6 +21,7 @@ pub struct Remedy {
     pub soak: Option<Soak>,
     pub on: Targets,
     pub when: Option<When>,
+    pub operation: Operation,
     pub pace: Pace,
     /// Whether the action stops the nodes, so that a gate must allow it.
     pub stops_nodes: bool,
@@ -57,6 +58,8 @@ pub enum RemedyKind {
     Start,
     /// Like `Start`, for the last copy of a partition. If its disk is lost, a rescue replaces the start.
     StartWithDisk,
+    /// The first start of a controller, which isn't ready before a majority runs.
+    StartQuorum,
     /// A restart that a rollback would have to undo.
     RestartInKraft,
     /// A restart with another release.
@@ -77,6 +80,7 @@ impl Remedy {
             soak: None,
             on: Targets::Failing,
             when: None,
+            operation: Operation::None,
             pace: Pace::Any,
             stops_nodes: false,
             cures: None,
@@ -137,7 +141,15 @@ impl Remedy {
     /// Sets the pace without requiring a gate. This is for a restart that no gate can allow, because it cures what
     /// closes the gate.
     pub(crate) const fn pace(self, pace: Pace) -> Self {
-        Self { pace, ..self }
+        Self {
+            pace,
+            ..self.does(Operation::Restart)
+        }
+    }
+
+    /// Must follow [`Self::pace`] and [`Self::stops`], which stand for a restart.
+    pub(crate) const fn does(self, operation: Operation) -> Self {
+        Self { operation, ..self }
     }
 
     pub(crate) const fn stops(self, pace: Pace) -> Self {
@@ -195,6 +207,22 @@ impl Remedy {
             ..self
         }
     }
+}
+
+/// What an action does to the process of each node. Its configuration and its commands come after the stop, and before
+/// the start.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Operation {
+    None,
+    Start,
+    Stop,
+    /// Stops the process if it exists, and starts it.
+    Restart,
+    /// A restart with the new release.
+    Install,
+    /// Stops the process, and deletes its data.
+    Erase,
 }
 
 /// How the nodes of an action follow each other.

@@ -113,6 +113,11 @@ impl ToolCommand {
         }
     }
 
+    /// Whether the command needs the files of a node.
+    pub(crate) fn is_for_node(&self) -> bool {
+        matches!(self.tool, Tool::Storage | Tool::Sed | Tool::Shell) || self.client_properties.is_some()
+    }
+
     pub(crate) fn subcommand(self, subcommand: &'static str) -> Self {
         Self {
             subcommand: Some(subcommand),

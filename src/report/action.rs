@@ -6,7 +6,7 @@ use crate::framework::caution::{Caution, Phrase, When};
 use crate::framework::config_change::ConfigChange;
 use crate::framework::loss::Loss;
 use crate::framework::question::Question;
-use crate::framework::remedy::{Pace, Remedy, RemedyKind, Soak};
+use crate::framework::remedy::{Operation, Pace, Remedy, RemedyKind, Soak};
 use crate::framework::scope::Scope;
 use crate::framework::tool_command::ToolCommand;
 use crate::probe::snapshot::trial::Trial;
@@ -26,6 +26,7 @@ pub struct Action {
     pub solves: Vec<&'static str>,
     /// `None` if the action applies now.
     pub when: Option<When>,
+    pub operation: Operation,
     pub pace: Pace,
     pub stops_nodes: bool,
     pub loss: Loss,
@@ -42,6 +43,8 @@ pub struct Action {
     pub cures: Option<Waiver>,
     /// The question whose answer continues the advice.
     pub refers_to: Option<Question>,
+    /// The question whose yes shows that the operation has taken effect.
+    pub wait_for: Option<Question>,
     /// The number of this step and of all steps, if the actions are one procedure.
     pub step: Option<(usize, usize)>,
     pub soak: Option<Soak>,
@@ -89,6 +92,7 @@ impl Action {
             explain: remedy.id,
             solves: Vec::new(),
             when: remedy.when,
+            operation: remedy.operation,
             pace: remedy.pace,
             stops_nodes: remedy.stops_nodes,
             loss: remedy.loss,
@@ -99,6 +103,7 @@ impl Action {
             only_if: None,
             cures: remedy.cures,
             refers_to: remedy.refers_to.map(|question| question(None)),
+            wait_for: None,
             step: None,
             soak: remedy.soak,
             instruction: Instruction::Phrase(Phrase::new(remedy.advice)),

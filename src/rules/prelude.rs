@@ -23,7 +23,7 @@ pub(crate) use crate::framework::loss::Loss;
 pub(crate) use crate::framework::manual_step::ManualStep;
 pub(crate) use crate::framework::notice::{Notice, Occasion, WarningText, warn};
 pub(crate) use crate::framework::question::Question;
-pub(crate) use crate::framework::remedy::{Alternative, Pace, Remedy, RemedyKind, Targets};
+pub(crate) use crate::framework::remedy::{Alternative, Operation, Pace, Remedy, RemedyKind, Targets};
 pub(crate) use crate::framework::risk::{Covers, Risk};
 pub(crate) use crate::framework::scope::Scope;
 pub(crate) use crate::framework::scope::Scope::{

@@ -25,8 +25,9 @@ use std::collections::BTreeSet;
 use crate::facts::proposal::Stop;
 use crate::rules::prelude::*;
 
-pub(crate) const START_NODE: Remedy =
-    Remedy::new("start-node", "Bring {nodes} back before you restart another node.").kind(RemedyKind::Start);
+pub(crate) const START_NODE: Remedy = Remedy::new("start-node", "Bring {nodes} back before you restart another node.")
+    .kind(RemedyKind::Start)
+    .does(Operation::Start);
 
 /// The ids of this node and of the nodes that the question stops at the same time. If the subject is the cluster, the
 /// ids of the nodes that restart in turn.

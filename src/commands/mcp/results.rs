@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 use crate::cli::usage::{Usage, parameter_name};
 use crate::commands::mcp::size::{drop_empty_fields, entries, make_brief, make_fit};
 use crate::commands::mcp::tools::{Call, Tools};
+use crate::render::advice::command_lines::placeholders_in;
 use crate::render::sanitize;
 use crate::rules::migration::remedies::PROVISION_CONTROLLERS;
 
@@ -45,7 +46,11 @@ fn result(document: &Map<String, Value>) -> Value {
 /// Turns the questions of an action into arguments of `kraft_check`, and says what no tool can do.
 fn prepare_calls(action: &mut Map<String, Value>, tools: &Tools) {
     let mut words: Vec<String> = Vec::new();
-    for (name, field) in [("only_if", "only_if_question"), ("refers_to", "refers_to")] {
+    for (name, field) in [
+        ("only_if", "only_if_question"),
+        ("refers_to", "refers_to"),
+        ("wait_for", "wait_for"),
+    ] {
         let question = action.remove(field).unwrap_or_default();
         action.remove(name);
         if let Some(arguments) = check_arguments(&question, tools) {
@@ -121,16 +126,11 @@ fn check_arguments(question: &Value, tools: &Tools) -> Option<Value> {
     });
     let mut arguments: Map<String, Value> = fields.chain(flags).map(|(name, it)| (name, it.clone())).collect();
     arguments.retain(|_, value| !is_unset(value));
-    if words.any(has_placeholder) || arguments.keys().any(|name| tools.withholds(name)) {
+    if words.any(|word| !placeholders_in(word).is_empty()) || arguments.keys().any(|name| tools.withholds(name)) {
         return None;
     }
     arguments.retain(|name, _| tools.parameter(name).is_some());
     Some(arguments.into())
-}
-
-fn has_placeholder(word: &str) -> bool {
-    word.split(['@', ':', '='])
-        .any(|it| ["ID", "FILE", "HOST"].contains(&it))
 }
 
 fn is_unset(value: &Value) -> bool {

@@ -132,6 +132,7 @@ fn retain(document: &mut Document, key: &str, is_kept: impl Fn(&Document) -> boo
 fn drop_repetitions(action: &mut Document) {
     action.remove("tool_commands");
     action.remove("one_at_a_time");
+    action.retain(|key, value| key != "operation" || value != "none");
     retain(action, "cautions", |caution| {
         caution
             .get("commands")
@@ -139,7 +140,7 @@ fn drop_repetitions(action: &mut Document) {
             .is_some_and(|it| !it.is_empty())
     });
     for caution in entries(action, "cautions") {
-        caution.retain(|key, _| ["id", "when", "commands"].contains(&key.as_str()));
+        caution.retain(|key, _| ["id", "when", "commands", "commands_on"].contains(&key.as_str()));
     }
 }
 

@@ -8,7 +8,7 @@ use crate::facts::subject::Subject;
 use crate::facts::view::ClusterView;
 use crate::framework::config_change::ConfigChange;
 use crate::framework::question::Question;
-use crate::framework::remedy::{Remedy, RemedyKind};
+use crate::framework::remedy::{Operation, Remedy, RemedyKind};
 use crate::probe::snapshot::Waiver;
 use crate::report::action::Action;
 
@@ -95,6 +95,18 @@ fn restart_order(mut nodes: Vec<Subject>, view: &ClusterView<'_>) -> Vec<Subject
     nodes
 }
 
+/// A cluster needn't become healthy in a way out, so its `gate` says when to continue.
+pub(crate) fn add_wait(action: &mut Action, gate_of_way_out: Option<&Question>) {
+    if action.kind == RemedyKind::StartQuorum || action.operation == Operation::None {
+        return;
+    }
+    action.wait_for = match (gate_of_way_out, action.operation) {
+        (Some(gate), _) => Some(Question::new(gate.kind)),
+        (None, Operation::Stop | Operation::Erase) => None,
+        (None, _) => Some(Question::health()),
+    };
+}
+
 /// Passes accepted risks on to the questions in the action. A precondition must not stay closed because of a risk that
 /// a person has accepted, or that its own action cures. The same applies to the question that was `asked`, if the
 /// advice refers to it again.
@@ -106,6 +118,7 @@ pub(crate) fn pass_on_waivers(action: &mut Action, asked: &Question, view: &Clus
     let referrals = action
         .refers_to
         .iter_mut()
+        .chain(&mut action.wait_for)
         .chain(of_cautions)
         .filter(|question| question.kind == asked.kind);
     let mut lasting = to_pass_on(view);

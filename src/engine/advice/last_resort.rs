@@ -28,6 +28,7 @@ pub(crate) fn solve(problem: &Problem) -> Action {
             id: action.id,
             explain: action.explain,
             solves: action.solves,
+            operation: action.operation,
             ..(**fix).clone()
         },
     }

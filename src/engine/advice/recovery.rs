@@ -16,7 +16,7 @@ use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::framework::caution::{Caution, When};
-use crate::framework::remedy::{Pace, Remedy, RemedyKind};
+use crate::framework::remedy::{Operation, Pace, Remedy, RemedyKind};
 use crate::probe::snapshot::{Endpoint, ErrorKind, NodeKind};
 use crate::report::action::Action;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
@@ -115,7 +115,11 @@ fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
         start_remedy(&roles, have_hung, view)
     };
     let mut action = Action::new(remedy, &roles, view);
-    if action.nodes.len() == 1 || down.iter().any(|outage| outage.life == Life::Hangs) {
+    let any_hangs = down.iter().any(|outage| outage.life == Life::Hangs);
+    if any_hangs {
+        action.operation = Operation::Restart;
+    }
+    if action.nodes.len() == 1 || any_hangs {
         action.pace = Pace::InTurn;
         action.stops_nodes = true;
     }

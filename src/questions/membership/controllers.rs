@@ -156,7 +156,9 @@ fn number(mut actions: Vec<Action>) -> Vec<Action> {
     actions
 }
 
-pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.").stops(Pace::InTurn);
+pub(crate) const STOP_CONTROLLER: Remedy = Remedy::new("stop-controller", "Stop {nodes}.")
+    .stops(Pace::InTurn)
+    .does(Operation::Stop);
 
 /// A voter looks the same before and after its replacement, so the advice covers both cases.
 const STOP_UNLESS_REPLACED: Remedy = Remedy {
@@ -172,7 +174,8 @@ pub(crate) const START_OBSERVER: Remedy = Remedy::new(
 )
 .config(new_member)
 .commands(format_observer)
-.cautions(after_format);
+.cautions(after_format)
+.does(Operation::Start);
 
 pub(crate) const ADD_VOTER: Remedy = Remedy::new(
     "add-voter",
@@ -191,7 +194,8 @@ pub(crate) const FORMAT_AGAIN: Remedy = Remedy::new(
         It fetches the metadata from the other controllers.",
 )
 .commands(format_again)
-.cautions(after_format);
+.cautions(after_format)
+.does(Operation::Start);
 
 pub static ADD_CONTROLLER: Step = Step {
     done: &[VOTES_NOW, VOTER_HAS_DISK],

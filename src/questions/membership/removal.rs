@@ -67,7 +67,8 @@ const GIVE_UP_TOPICS: Remedy = Remedy::new(
     "Start {nodes} with its disk, and move these replicas to other brokers.",
 )
 .when(When::DiskIntact)
-.cautions(|_, _| vec![Caution::repair("confirm-loss", CONFIRM_LOSS).when(When::DiskLost)]);
+.cautions(|_, _| vec![Caution::repair("confirm-loss", CONFIRM_LOSS).when(When::DiskLost)])
+.does(Operation::Start);
 
 fn has_stopped_broker(view: &ClusterView<'_>) -> bool {
     let mut degraded = view.topics().into_iter().flat_map(|(_, topics)| topics.degraded.iter());

@@ -375,7 +375,7 @@ const MOVE_REPLICAS: Remedy = Remedy {
     }],
     ..Remedy::new("move-replicas", "Move the replicas of {nodes} to other brokers.")
 };
-pub(crate) const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.");
+pub(crate) const STOP: Remedy = Remedy::new("stop-broker", "Stop {nodes}, and leave it stopped.").does(Operation::Stop);
 const UNREGISTER: Remedy = Remedy::new(
     "unregister-broker",
     "Once {nodes} is stopped, remove its registration with {commands}.",

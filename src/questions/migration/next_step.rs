@@ -7,6 +7,7 @@ use crate::facts::outages::Outage;
 use crate::questions::migration::changes::{
     complete_controller, dynamic_quorum_option, format_command, new_controller,
 };
+use crate::questions::migration::stages::quorum_provisioned::QUORUM_PROVISIONED;
 use crate::report::action::Action;
 use crate::rules::commands::after_format;
 use crate::rules::migration::remedies::PROVISION_CONTROLLERS;
@@ -60,14 +61,16 @@ const CREATE_CONTROLLER: Remedy = Remedy::new(
     "Create this properties file for {nodes}. Then run {command}, and start the controller.",
 )
 .commands(|view, _| vec![format_command(view)])
-.cautions(after_format);
+.cautions(after_format)
+.does(Operation::Start);
 
 const CREATE_CONTROLLERS: Remedy = Remedy {
     advice: "Create this properties file for each controller. Then run {command}, and start the controller.",
     ..CREATE_CONTROLLER
 };
 
-const START_CONTROLLER: Remedy = Remedy::new(PROVISION_CONTROLLERS.id, "Start {nodes} with {config}.");
+const START_CONTROLLER: Remedy =
+    Remedy::new(PROVISION_CONTROLLERS.id, "Start {nodes} with {config}.").does(Operation::Start);
 
 const FORMAT_AND_START: Remedy = Remedy {
     advice: "Run {command}, unless the log directory of {nodes} is already formatted. Then start \
@@ -83,6 +86,15 @@ pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, to
 /// One action for each controller in `-C`, or one action with placeholders. With a properties file, only the controller
 /// of that file gets an action.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
+    let mut actions = start_controllers(view);
+    // No controller is ready before a majority runs. A file is only that of one controller.
+    if let Some(last) = actions.last_mut().filter(|_| view.proposal.file_of.is_none()) {
+        last.wait_for = Some(Question::stage(QUORUM_PROVISIONED.id));
+    }
+    actions
+}
+
+fn start_controllers(view: &ClusterView<'_>) -> Vec<Action> {
     let move_alerts = || [Caution::background("move-alerts", MOVE_ALERTS)];
     let configured = view.probe.nodes_of(NodeKind::Controller);
     let mut controllers: Vec<(NodeId, &Endpoint)> = configured

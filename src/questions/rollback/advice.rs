@@ -375,7 +375,7 @@ fn remove_controllers(view: &ClusterView<'_>) -> Option<Action> {
     if !has_znode && !view.has_controllers() {
         return None;
     }
-    let mut action = Action::plain(&REMOVE_CONTROLLERS.deletes_data());
+    let mut action = Action::new(&REMOVE_CONTROLLERS.deletes_data(), &Controllers.resolve(view), view);
     if has_znode {
         action.cautions.push(Caution::effect(
             "delete-migration-znode",
@@ -392,4 +392,5 @@ pub(crate) const REMOVE_CONTROLLERS: Remedy = Remedy::new(
     "If you no longer need the KRaft controllers, stop them and delete their data. A new migration \
      needs controllers with empty data directories.",
 )
-.when(When::ControllersUnneeded);
+.when(When::ControllersUnneeded)
+.does(Operation::Erase);

@@ -205,7 +205,8 @@ pub(super) const ALL_CONTROLLERS_STOPPED: Check = check(Definition {
         "stop-controllers",
         "Stop all automation of the migration. Then stop {controllers}, and leave {them} stopped.",
     )
-    .on(Targets::Controllers),
+    .on(Targets::Controllers)
+    .does(Operation::Stop),
 })
 .never("Don't delete /controller while a controller is running, because the cluster would have two.")
 .acceptable(Risk::of_doubt(

@@ -265,6 +265,13 @@ fn what_advice_says_is_also_in_its_fields() {
             .any(|word| advice.starts_with(word));
         assert!(!is_conditional || remedy.when.is_some(), "{id}");
         assert!(!advice.contains("below"), "{id}");
+        let operations: &[Operation] = match advice.split_once(' ') {
+            Some(("Restart", _)) if remedy.config.is_some() => &[Operation::Restart, Operation::Install],
+            Some(("Start", rest)) if rest.starts_with("{nodes}") => &[Operation::Start, Operation::Restart],
+            Some(("Stop", rest)) if rest.starts_with('{') => &[Operation::Stop, Operation::Install, Operation::Erase],
+            _ => continue,
+        };
+        assert!(operations.contains(&remedy.operation), "{id}");
     }
 }
 

@@ -116,7 +116,8 @@ const RUNS_3_9: Check = check(Definition {
     )
     .kind(RemedyKind::Install)
     .config(prepare)
-    .stops(Pace::InTurn),
+    .stops(Pace::InTurn)
+    .does(Operation::Install),
 })
 .start_excuses(Excuse::Doubt)
 .when(&EXISTS);

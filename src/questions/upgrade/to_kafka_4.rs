@@ -283,7 +283,8 @@ const NODE_UPGRADED: Check = check(Definition {
          Wait until all replicas are in sync before the next restart.",
     )
     .kind(RemedyKind::Install)
-    .stops(Pace::ControllersFirst),
+    .stops(Pace::ControllersFirst)
+    .does(Operation::Install),
 })
 .start_excuses(Excuse::Doubt)
 .unless(runs_only_kafka_4, INSTALL);
@@ -295,7 +296,8 @@ const INSTALL: Remedy = Remedy::new(
      next restart.",
 )
 .kind(RemedyKind::Install)
-.stops(Pace::ControllersFirst);
+.stops(Pace::ControllersFirst)
+.does(Operation::Install);
 
 const METADATA_VERSION_NEWEST: Check = check(Definition {
     id: "metadata-version-newest",

@@ -1,13 +1,29 @@
 //! Prints the commands in the advice, so that they reach the same cluster with the same login.
 
+use std::collections::BTreeSet;
+
 use crate::framework::question::{Operand, Question, QuestionKind};
 use crate::framework::tool_command::{Target, Tool, ToolCommand};
+use crate::kafka::content::DEFAULT_ENTITY;
 use crate::report::action::Action;
 use crate::report::connection::{Connection, Login};
 use crate::text::shell;
 
 /// Stands for a file that doesn't exist yet, because `-X` has a part of the login, or because the login lacks a right.
 const PLACEHOLDER: &str = "admin.properties";
+
+/// Any other placeholder is a description in angle brackets.
+const NAMED_PLACEHOLDERS: [&str; 9] = [
+    "ID",
+    "HOST",
+    "PORT",
+    "FILE",
+    "NEW_FILE",
+    "$BROKER",
+    "$CONTROLLER",
+    "$ZOOKEEPER",
+    PLACEHOLDER,
+];
 
 #[derive(Debug, Clone, Copy)]
 pub struct Tools<'a> {
@@ -148,6 +164,20 @@ impl Tools<'_> {
         files.any(|file| file == PLACEHOLDER).then_some(hint)
     }
 
+    /// What a person must replace in the configuration, the commands and the questions of the action.
+    pub(crate) fn placeholders(self, action: &Action) -> BTreeSet<String> {
+        let of_cautions = action.all_cautions().flat_map(|caution| &caution.commands);
+        let commands = action.commands.iter().chain(of_cautions);
+        let arguments = commands.flat_map(|command| self.words(command)).map(Word::into_text);
+        let questions = action.only_if.iter().chain(&action.refers_to).flat_map(question_words);
+        let values = action
+            .config
+            .iter()
+            .flat_map(|config| config.set.values().flatten().cloned());
+        let words = arguments.chain(questions).chain(values);
+        words.flat_map(|word| placeholders_in(&word)).collect()
+    }
+
     /// The command that asks this question about the same cluster, and ignores the same topics.
     pub fn ask(self, question: &Question) -> Vec<String> {
         let ignored_topics = &self.connection.ignored_topics;
@@ -157,6 +187,17 @@ impl Tools<'_> {
         words.extend(flags.flat_map(|flag| [flag.name.to_owned(), flag.value.clone()]));
         words
     }
+}
+
+pub(crate) fn placeholders_in(word: &str) -> Vec<String> {
+    let named = word
+        .split(['@', ':', '=', ','])
+        .filter(|part| NAMED_PLACEHOLDERS.contains(part));
+    let described = word.match_indices('<').filter_map(|(start, _)| {
+        let rest = word.get(start..)?;
+        rest.get(..=rest.find('>')?).filter(|text| *text != DEFAULT_ENTITY)
+    });
+    named.chain(described).map(ToOwned::to_owned).collect()
 }
 
 fn address(tool: Tool, target: &Target) -> Vec<Word> {

@@ -23,6 +23,7 @@ pub(crate) fn action<'a>(action: &'a Action, wording: Wording<'a>) -> impl Seria
         explain: action.explain,
         solves: &action.solves,
         when: action.when,
+        operation: action.operation,
         pace: action.pace,
         one_at_a_time: action.pace.is_one_at_a_time(),
         irreversible: action.loss.is_irreversible(),
@@ -30,11 +31,19 @@ pub(crate) fn action<'a>(action: &'a Action, wording: Wording<'a>) -> impl Seria
         config: &action.config,
         commands: tools.lines(&action.commands),
         tool_commands: tool_commands(&action.commands, tools),
+        commands_on: host(&action.commands),
+        placeholders: tools.placeholders(action),
         cautions: action.all_cautions().map(|it| caution(it, action, wording)).collect::<Vec<_>>(),
         only_if: action.only_if.as_ref().map(|question| tools.ask(question)),
         only_if_question: action.only_if.as_ref().map(|it| question(it, tools)),
         refers_to: action.refers_to.as_ref().map(|it| question(it, tools)),
+        wait_for: action.wait_for.as_ref().map(|it| question(it, tools)),
     }
+}
+
+fn host(commands: &[ToolCommand]) -> Option<&'static str> {
+    let needs_node = commands.iter().any(ToolCommand::is_for_node);
+    (!commands.is_empty()).then_some(if needs_node { "node" } else { "any" })
 }
 
 fn caution<'a>(caution: &'a Caution, action: &'a Action, wording: Wording<'a>) -> impl Serialize {
@@ -46,6 +55,7 @@ fn caution<'a>(caution: &'a Caution, action: &'a Action, wording: Wording<'a>) -
         text: wording.caution(caution, action),
         commands: tools.lines(&caution.commands),
         tool_commands: tool_commands(&caution.commands, tools),
+        commands_on: host(&caution.commands),
         refers_to: caution.refers_to.as_ref().map(|it| question(it, tools)),
     }
 }

@@ -58,7 +58,8 @@ pub(crate) const START_NEW_BROKER: Remedy = Remedy::new("start-new-broker", "Sta
             needs_format(view).then(|| format_storage(view, file_of_question(view)).arg("--ignore-formatted")),
         )
     })
-    .cautions(about_disk);
+    .cautions(about_disk)
+    .does(Operation::Start);
 
 fn needs_format(view: &ClusterView<'_>) -> bool {
     first_mode(view).is_some_and(Mode::is_kraft)

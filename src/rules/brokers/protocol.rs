@@ -291,7 +291,8 @@ pub(crate) const FORMAT_FOR_RELEASE: Remedy = Remedy::new(
 .on(Targets::Controllers)
 .deletes_data()
 .commands(|view, _| vec![format_storage(view, "FILE").args(["--release-version", "RELEASE"])])
-.cautions(after_format);
+.cautions(after_format)
+.does(Operation::Erase);
 
 /// After the metadata migration, a broker that the controllers reject is fenced.
 pub(crate) const PROTOCOL_ACCEPTED: Check = PROTOCOL_FITS_CONTROLLERS.outside_gate().when(&NEEDS_REGISTRATION);

@@ -16,7 +16,8 @@ pub(crate) const FORMAT_CONTROLLERS: Remedy = Remedy::new(
      lost. Then format the controllers, and start them with the migration flag.",
 )
 .on(Targets::Controllers)
-.deletes_data();
+.deletes_data()
+.does(Operation::Erase);
 
 pub(crate) const WITH_USELESS_CONTROLLERS: Alternative = Alternative {
     only_where: must_give_up_controllers,

@@ -39,7 +39,8 @@ pub(crate) const NO_OUTDATED_LEADER: Check = check(Definition {
     .unless(&[Alternative {
         only_where: |view| first_to_start(view).is_empty(),
         remedy: FORBID_UNCLEAN_ELECTIONS,
-    }]),
+    }])
+    .does(Operation::Start),
 })
 .acceptable(Risk::of_failure(
     Loss::Data,

@@ -41,7 +41,8 @@ pub(crate) const NO_SHARED_PARTITION: Check = check(Definition {
         "restart-separately",
         "Restart these nodes one at a time, and ask for each of them before its restart.",
     )
-    .pace(Pace::InTurn),
+    .pace(Pace::InTurn)
+    .does(Operation::None),
 })
 .start_excuses(Excuse::Doubt)
 .about_set();

@@ -146,7 +146,8 @@ pub(crate) const KEEP_DISK: Remedy = Remedy::new(
 )
 .kind(RemedyKind::StartWithDisk)
 .when(When::DiskIntact)
-.cautions(|_, _| vec![Caution::repair("read-lost-disk", ELECT_OTHERS_FIRST).when(When::DiskLost)]);
+.cautions(|_, _| vec![Caution::repair("read-lost-disk", ELECT_OTHERS_FIRST).when(When::DiskLost)])
+.does(Operation::Start);
 
 pub(crate) const CHECK_SLOW_NODE: Remedy = Remedy::fix(
     "Ask again, with --wait or a higher --request-timeout. If that doesn't help, check the CPU, disk and garbage \

@@ -32,7 +32,8 @@ pub(crate) const DYNAMIC_SETTINGS_APPLIED: Check = check(Definition {
          names into the properties file, and {restart}. Until then, the retention of the file \
          applies.",
     )
-    .pace(Pace::InTurn),
+    .pace(Pace::InTurn)
+    .does(Operation::None),
 })
 .start_excuses(Excuse::Doubt)
 .when(&SETTINGS_REPORTED)

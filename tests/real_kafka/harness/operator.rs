@@ -42,6 +42,7 @@ pub(crate) fn perform(lab: &mut Lab, action: &Action) -> bool {
     let host = nodes.first().copied().unwrap_or(ZOOKEEPER_IDS[0]);
     match action.id() {
         "stop-broker" | "stop-controller" => lab.stop(&nodes),
+        "remove-controllers" => run_commands(lab, ZOOKEEPER_IDS[0], action),
         "stop-controllers" => {
             lab.stop(&lab.controllers());
             run_commands(lab, host, action);

@@ -213,7 +213,8 @@ pub(crate) const START_TO_FINALIZE: Remedy = Remedy::new(
     "Start {nodes} with {config}. Its election finalizes the migration, and that can't be undone.",
 )
 .config(leave_zookeeper)
-.irreversible();
+.irreversible()
+.does(Operation::Start);
 
 /// The gate stays open, because a static quorum can't get a third voter before the migration is finalized.
 const TWO_VOTERS: Notice = Notice {
