@@ -59,6 +59,9 @@ pub(crate) fn find_problems(
     }
     for result in without_outages(results, outages) {
         let problem = match result.finding.status {
+            FindingStatus::NotYet if verdict == Verdict::Blocked && result.check.remedy.kind == RemedyKind::Wait => {
+                None
+            }
             FindingStatus::NotYet => failure_problem(result, outages, view),
             FindingStatus::Unknown if verdict == Verdict::Unknown => unknown_problem(result, outages, view),
             _ => None,

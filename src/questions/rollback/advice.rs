@@ -11,7 +11,7 @@ use crate::facts::course::{RollbackStep, Sign};
 use crate::facts::life::seems_out_of_service;
 use crate::facts::outages::outages;
 use crate::facts::rollback_step::{needs_migration_mode, rollback_step};
-use crate::facts::statements::{is_any_silent_broker_given_up, is_given_up, may_each_restart_stop_writes};
+use crate::facts::statements::{is_any_silent_broker_given_up, is_given_up};
 use crate::facts::zookeeper::{needs_broker_settings, znodes};
 use crate::framework::step::Progress;
 use crate::probe::contact::Contact;
@@ -207,15 +207,11 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
     let Some(next) = next else { return vec![wait] };
     let about_next = Question::gate(NAME).about(&[next]);
     if wait.nodes.contains(&next) {
-        let mut anyway = Action::new(&RESTART_ANYWAY, &[next], query.view());
-        anyway.cautions.extend(for_all_brokers(query));
-        return vec![
-            wait,
-            Action {
-                solves: vec![MAY_RESTART.id],
-                ..anyway
-            },
-        ];
+        let anyway = Action {
+            solves: vec![MAY_RESTART.id],
+            ..Action::new(&RESTART_ANYWAY, &[next], query.view())
+        };
+        return vec![wait, anyway];
     }
     let restart = remaining_actions(query)
         .into_iter()
@@ -226,15 +222,6 @@ fn around_needed_brokers(query: &GateQuery<'_>, wait: Action) -> Vec<Action> {
         ..action
     });
     restart.into_iter().chain([wait]).collect()
-}
-
-fn for_all_brokers(query: &GateQuery<'_>) -> Option<Caution> {
-    let view = query.view();
-    let has_dead_broker = view.known_brokers.iter().any(|id| is_given_up(view, *id));
-    let template = "For a loop, add --accept may-restart instead. Writes with acks=all can then fail during each \
-        restart, but the gate waits for every running replica, and takes no partition offline.";
-    let is_news = query.nodes.is_empty() && !may_each_restart_stop_writes(view);
-    (has_dead_broker && is_news).then(|| Caution::repair("accept-for-loop", template))
 }
 
 pub(crate) const RESTART_ANYWAY: Remedy = Remedy::new(

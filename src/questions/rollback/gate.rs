@@ -14,6 +14,7 @@ use crate::questions::rollback::checks::{
     ZNODES_DELETED, ZOOKEEPER_IS_QUIET,
 };
 use crate::questions::rollback::comparison::comparison;
+use crate::questions::rollback::dead_brokers::REPLICAS_SUFFICE;
 use crate::questions::rollback::partition_states::{HAS_EPOCHS, REPLICAS_CAUGHT_UP};
 use crate::questions::rollback::signals::{
     BACK_WITH_FILE, ON_PLAIN_ZOOKEEPER, asks_about_start, must_return_together, queue_to_go_back,
@@ -159,6 +160,7 @@ static LEAVE_KRAFT: Step = Step {
         NO_UNEXPECTED_BROKER,
         BROKER_OF_CLUSTER,
         BROKER_IS_BACK,
+        REPLICAS_SUFFICE,
         DUE_BROKER_MAY_STOP,
     ],
     notices: &[DELETED_COMES_BACK, FORMATTED_DIRECTORIES, BROKER_FORMATTED],
@@ -278,6 +280,7 @@ static LEAVE_MIGRATION: Step = Step {
         BROKERS_KNOWN,
         BROKER_OF_CLUSTER,
         BROKER_IS_BACK,
+        REPLICAS_SUFFICE,
         DUE_BROKER_MAY_STOP,
         NEW_DISK_CHECKED,
     ],
@@ -304,6 +307,7 @@ static FINISH: Step = Step {
         BROKERS_KNOWN,
         BROKER_OF_CLUSTER,
         BROKER_IS_BACK,
+        REPLICAS_SUFFICE,
         DUE_BROKER_MAY_STOP,
     ],
     ..LEAVE_MIGRATION

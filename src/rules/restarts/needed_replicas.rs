@@ -5,8 +5,10 @@
 //! every later one, and `interruptions.rs` names it. The replica on a broker that a person has given up is out of sync,
 //! although the controller lists it until the session of that broker ends.
 
+use std::collections::BTreeSet;
+
 use crate::facts::standing::unsettled_brokers;
-use crate::facts::statements::{is_given_up, may_each_restart_stop_writes};
+use crate::facts::statements::{is_any_silent_broker_given_up, is_given_up, may_each_restart_stop_writes};
 use crate::facts::values::MinIsrs;
 use crate::probe::snapshot::{Partition, ReplicaSet, Topics};
 use crate::rules::prelude::*;
@@ -40,6 +42,41 @@ pub const NEEDED_FOR_GOOD: Signal<u64> = signal("topics that wait for a removed 
     // This only decides between waiting and acting. `MAY_STOP` keeps the gate closed if something is unknown.
     on_removed_brokers(view, needs_broker).or_else(|_| measured(0, None))
 });
+
+/// The topics that keep this broker from stopping for good, because a person has given up all their missing replicas.
+pub(crate) const NEEDED_INSTEAD_OF_DEAD: Signal<u64> = signal("topics that wait for a dead broker", |view, subject| {
+    let sets = needed_instead_of_dead(view, broker_id(subject)?);
+    let topics: BTreeSet<_> = sets.iter().map(|set| set.topic.clone()).collect();
+    Ok(Measurement::count(&Vec::from_iter(&topics), None).with_topics(topics))
+});
+
+/// Whether the restart of this broker would also take such a partition offline.
+pub(crate) fn is_last_living_replica(view: &ClusterView<'_>, broker: NodeId) -> bool {
+    let is_alone = |set: &ReplicaSet<'_>| set.in_sync.iter().all(|id| *id == broker || is_given_up(view, *id));
+    needed_instead_of_dead(view, broker).iter().any(is_alone)
+}
+
+/// `MAY_STOP` keeps the gate closed if something is unknown. Without ids in the acceptance, a broker that only restarts
+/// counts as given up, too.
+fn needed_instead_of_dead<'a>(view: &ClusterView<'a>, broker: NodeId) -> Vec<ReplicaSet<'a>> {
+    let dead = other_given_up_brokers(view, broker);
+    if dead.is_empty() || is_any_silent_broker_given_up(view) {
+        return Vec::new();
+    }
+    let waits_for_dead = |set: &ReplicaSet<'_>| {
+        set.replicas.iter().any(|id| dead.contains(id))
+            && set
+                .replicas
+                .iter()
+                .all(|id| dead.contains(id) || set.in_sync.contains(id))
+    };
+    let sets = reported_topics(view)
+        .0
+        .into_iter()
+        .flat_map(|(_, topics)| topics.replica_sets());
+    sets.filter(|set| waits_for_dead(set) && is_needed(view, *set, broker).is_ok_and(|it| it))
+        .collect()
+}
 
 fn partition_needs(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> SignalResult<bool> {
     let is_excused =

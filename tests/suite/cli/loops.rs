@@ -154,8 +154,8 @@ fn loop_rolls_back_beside_a_dead_broker() {
     let restart = r#"restart-node.sh "$STEP" "$NODE" "nodes/${NODE#*/}.properties" $FLAGS"#;
     let with_file = format!(r#"KAFKA_RESTART='{RESTART} --server-properties "nodes/${{NODE#*/}}.properties"'"#);
     let roll = format!("{with_file} roll.sh rollback '{restart}' --accept broker-answers:3");
-    let (code, ids, _) = shell(&held, &format!("{roll} --timeout 2s"));
-    assert_eq!((code, ids.as_str()), (Some(124), ""), "writes would fail");
+    let (code, ids, _) = shell(&held, &roll);
+    assert_eq!((code, ids.as_str()), (Some(2), ""), "writes would fail");
     let (code, ids, errors) = shell(&held, &format!("{roll},may-restart"));
     assert_eq!((code, ids.as_str()), (Some(2), "1 2"));
     assert!(errors.contains("Paused: "), "{errors}");

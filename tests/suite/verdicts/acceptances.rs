@@ -125,7 +125,7 @@ fn findings_about_others(report: &Report, acceptance: Waiver) -> BTreeMap<(&'sta
     let findings = report
         .findings
         .iter()
-        .filter(|it| is_other(it.subject) && it.id != "may-restart");
+        .filter(|it| is_other(it.subject) && !["may-restart", "replicas-suffice"].contains(&it.id));
     findings.map(|it| ((it.id, it.subject), it.status)).collect()
 }
 

@@ -21,7 +21,7 @@ pub(crate) struct Outcome {
     pub(crate) steps: Vec<String>,
     /// Whether `rewrite-partition-states` was needed and has worked. Only a needless or a further one is in `steps`.
     pub(crate) has_repaired_epochs: bool,
-    /// Without `restart-anyway`, because Kafka can leave a leader stuck in any rollback.
+    /// Without `restart-anyway` and `may-restart`, which only interrupt clients.
     pub(crate) accepted: BTreeSet<String>,
 }
 
@@ -151,7 +151,7 @@ impl Rollback {
             }
             "accept-risk" if gives_up_working_broker(lab, action, answer) => return false,
             "accept-risk" if waited > BEFORE_ACTING || answer["exit_code"] == 2 => self.accept(action, answer),
-            "restart-anyway" if waited > BEFORE_FORCING => {
+            "restart-anyway" if waited > BEFORE_FORCING || answer["exit_code"] == 2 => {
                 let open = self.ask(&action.next_question().expect("a question"));
                 return open["exit_code"] == 0 && self.take(lab, &Action::first(&open));
             }
@@ -180,7 +180,8 @@ impl Rollback {
             Some((id, code)) if code.len() == 6 => id.to_owned(),
             _ => it.clone(),
         };
-        self.outcome.accepted.extend(action.accepts().iter().map(without_code));
+        let accepted = action.accepts().into_iter().filter(|it| it != "may-restart");
+        self.outcome.accepted.extend(accepted.map(|it| without_code(&it)));
         self.question = action.next_question().expect("a question");
     }
 
