@@ -32,11 +32,18 @@ pub(crate) fn nodes(view: &ClusterView<'_>) -> Vec<NodeStatus> {
         .iter()
         .map(|id| broker_status(*id, version(Subject::Broker(*id)), view));
     let controllers = only_controllers.map(|id| controller_status(id, version(Subject::Controller(id)), view));
+    // ZooKeeper forgets the address of a stopped broker. Its problem then names the silent address in `-b`.
+    let without_address = view
+        .known_brokers
+        .iter()
+        .filter(|id| !view.index.brokers.contains_key(id));
+    let silent = view.unidentified_brokers().filter(|node| !node.responds());
+    let are_explained = silent.count() <= without_address.count();
     let unidentified = view
         .index
         .unidentified
         .iter()
-        .filter(|(node, _)| !is_listed(node, view))
+        .filter(|(node, _)| node.node_kind != NodeKind::Broker || !is_listed(node, are_explained, view))
         .map(|(node, _)| unidentified_status(node, view));
     brokers.chain(controllers).chain(unidentified).collect()
 }
@@ -96,8 +103,12 @@ fn unidentified_status(node: &Node, view: &ClusterView<'_>) -> NodeStatus {
 }
 
 /// An address that responds belongs to a listed broker, such as one behind a load balancer.
-fn is_listed(node: &Node, view: &ClusterView<'_>) -> bool {
-    node.node_kind == NodeKind::Broker && node.responds() && !view.known_brokers.is_empty()
+fn is_listed(broker: &Node, is_silence_explained: bool, view: &ClusterView<'_>) -> bool {
+    if broker.responds() {
+        !view.known_brokers.is_empty()
+    } else {
+        is_silence_explained
+    }
 }
 
 fn role(view: &ClusterView<'_>, id: NodeId) -> Option<ControllerRole> {
