@@ -37,7 +37,8 @@ use crate::report::{Blame, FindingStatus, Fix, Presence, Problem, Verdict};
 use crate::rules::purposes::{self, MixUp};
 use crate::rules::restarts::outages::{
     CHECK_METRICS_ENDPOINT, CHECK_SLOW_NODE, CHECK_START_OR_FIREWALL, CONFIGURE_FOR_CONTROLLERS, CORRECT_ID_OF_ADDRESS,
-    CORRECT_LISTENER, NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, RESTART_HANGING_NODE, SEPARATE_ADDRESSES, START,
+    CORRECT_LISTENER, FIND_OTHER_PROCESS, NAME_BROKER_ADDRESSES, REACH_CONTROLLER_PORT, RESTART_HANGING_NODE,
+    SEPARATE_ADDRESSES, START,
 };
 use crate::rules::restarts::start_obstacles::if_start_fails;
 use crate::rules::restarts::transition::WAIT_FOR_PROCESS;
@@ -216,6 +217,7 @@ fn is_alike(one: &Outage, other: &Outage) -> bool {
         && one.is_unnamed_controller == other.is_unnamed_controller
         && Presence::of(one.life) == Presence::of(other.life)
         && one.node.is_some() == other.node.is_some()
+        && one.registered_at.is_some() == other.registered_at.is_some()
         && one.responds_as_broker() == other.responds_as_broker()
 }
 
@@ -341,6 +343,7 @@ fn group_fix(first: &Outage, group: &[&Outage], nodes: &[Subject], view: &Cluste
     }
     let rejects_alone = |node: &Subject| matches!(node, Subject::Controller(id) if lone_rejection(view, *id).is_some());
     match first.error.kind {
+        _ if first.registered_at.is_some() => Action::new(&FIND_OTHER_PROCESS, nodes, view).into(),
         _ if first.life == Life::StartsOrStops => Action::new(&WAIT_FOR_PROCESS, nodes, view).into(),
         _ if nodes.first().is_some_and(rejects_alone) => Action::new(&CORRECT_LISTENER, nodes, view).into(),
         ErrorKind::Unreachable if first.node.is_some_and(|node| may_hang_in_start(node, view)) => {
@@ -364,6 +367,9 @@ fn group_fix(first: &Outage, group: &[&Outage], nodes: &[Subject], view: &Cluste
 /// The predicate for one and for several nodes.
 fn state(outage: &Outage) -> (&'static str, &'static str) {
     match outage.error.kind {
+        _ if outage.registered_at.is_some() => {
+            ("is registered at another address", "are registered at other addresses")
+        }
         _ if outage.life.seems_stopped() => ("is down", "are down"),
         _ if outage.life == Life::StartsOrStops => ("is starting or stopping", "are starting or stopping"),
         ErrorKind::Ambiguous if outage.node.is_some() => ("has the wrong address", "have the wrong addresses"),

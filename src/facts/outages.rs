@@ -22,6 +22,8 @@ pub(crate) struct Outage {
     pub(crate) life: Life,
     /// Where the broker responds instead.
     pub(crate) alias: Option<Endpoint>,
+    /// Where the controllers have a working broker with this id, although its own address refuses connections.
+    pub(crate) registered_at: Option<Endpoint>,
     /// Whether only the settings of the brokers name this controller, as an address without an id.
     pub(crate) is_unnamed_controller: bool,
     /// Whether its process can still exist. The cluster drops a frozen node, and its port times out like a dead host.
@@ -39,6 +41,7 @@ impl Outage {
             error,
             life,
             alias: None,
+            registered_at: None,
             is_unnamed_controller: false,
             may_hang,
         }
@@ -59,7 +62,14 @@ impl Outage {
             (_, Subject::Broker(id)) => (self.life, self.alias) = (view.life(node), alias(view, id).cloned()),
             _ => self.life = view.life(node),
         }
+        if self.contact() == Contact::Refused && self.alias.is_none() {
+            self.registered_at = self
+                .endpoint
+                .as_ref()
+                .and_then(|own| other_registration(view, node, own));
+        }
         let contradiction = match self.life {
+            _ if let Some(other) = &self.registered_at => &format!(", and the controllers have it at {other}"),
             Life::Hangs => return self,
             Life::StartsOrStops => {
                 let error = Error::new(self.error.kind, transition::describe(view, node));
@@ -92,6 +102,15 @@ impl Outage {
     pub(crate) fn responds_as_broker(&self) -> bool {
         self.life == Life::Runs(Witness::BrokerPort) && self.contact().is_network_failure()
     }
+}
+
+fn other_registration(view: &ClusterView<'_>, node: Subject, own: &Endpoint) -> Option<Endpoint> {
+    let Subject::Broker(id) = node else { return None };
+    let registration = view.log().ok()?.broker(id)?;
+    let addresses = || registration.listeners.iter().map(|listener| &listener.endpoint);
+    let is_working = !registration.fenced && !registration.in_controlled_shutdown;
+    let is_elsewhere = is_working && !addresses().any(|other| other.may_be(own));
+    addresses().next().filter(|_| is_elsewhere).cloned()
 }
 
 /// Expected nodes and configured addresses that can't be queried.

@@ -52,3 +52,17 @@ impl fmt::Display for Endpoint {
         }
     }
 }
+
+impl Endpoint {
+    /// Whether both can be the same listener. A host has addresses, a short name and a long one.
+    pub(crate) fn may_be(&self, other: &Self) -> bool {
+        let may_be_host = match (self.host.parse::<IpAddr>(), other.host.parse::<IpAddr>()) {
+            (Ok(one), Ok(other)) => one == other,
+            (Err(_), Err(_)) if !is_local(&self.host) && !is_local(&other.host) => {
+                self.host.split('.').next() == other.host.split('.').next()
+            }
+            _ => true,
+        };
+        self.port == other.port && may_be_host
+    }
+}

@@ -47,6 +47,7 @@ mod rollback {
 /// `health` and `status` name each fault, and nothing else.
 mod health {
     mod busy;
+    mod causes;
     pub(crate) mod diagnosis;
     mod lost_disks;
     mod lost_metadata;

@@ -16,7 +16,7 @@ use crate::facts::values::{BrokerMode, Control, Phase, ZkMigrationState};
 use crate::facts::view::ClusterView;
 use crate::facts::zookeeper::{ZOOKEEPER_REFUSES, znodes};
 use crate::framework::caution::{Caution, When};
-use crate::framework::remedy::{Operation, Pace, Remedy, RemedyKind};
+use crate::framework::remedy::{Pace, Remedy, RemedyKind};
 use crate::probe::snapshot::{Endpoint, ErrorKind, NodeKind};
 use crate::report::action::Action;
 use crate::rules::migration::flag::REGISTERED_MIGRATION_FLAG;
@@ -77,6 +77,9 @@ fn may_start(outage: &Outage, may_go_back: bool, view: &ClusterView<'_>) -> bool
         // In a rollback, a broker that is restarting is down too, and the controllers must stay stopped.
         return !may_go_back;
     }
+    if outage.registered_at.is_some() {
+        return false;
+    }
     // Brokers that register with formatted controllers drop their replicas.
     let lacks_metadata = METADATA_EXISTS.truth(view, Subject::Quorum).is_ruled_out();
     outage.kind != NodeKind::Broker || !lacks_metadata
@@ -100,6 +103,8 @@ fn await_processes(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action
 fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
     let mut down = outages.to_vec();
     down.retain(|outage| outage.life != Life::StartsOrStops);
+    // A node that hangs can still be needed, until those that are down are back.
+    down.sort_by_key(|outage| outage.life == Life::Hangs);
     let outdated = outdated_brokers(view);
     let nodes = down.iter().filter_map(|outage| outage.node);
     let (later, roles): (Vec<_>, Vec<_>) =
@@ -115,11 +120,7 @@ fn start_by_id(outages: &[&Outage], view: &ClusterView<'_>) -> Option<Action> {
         start_remedy(&roles, have_hung, view)
     };
     let mut action = Action::new(remedy, &roles, view);
-    let any_hangs = down.iter().any(|outage| outage.life == Life::Hangs);
-    if any_hangs {
-        action.operation = Operation::Restart;
-    }
-    if action.nodes.len() == 1 || any_hangs {
+    if action.nodes.len() == 1 || down.iter().any(|outage| outage.life == Life::Hangs) {
         action.pace = Pace::InTurn;
         action.stops_nodes = true;
     }

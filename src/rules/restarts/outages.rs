@@ -81,6 +81,11 @@ pub(crate) const CONFIGURE_FOR_CONTROLLERS: Remedy = Remedy::fix(
 pub(crate) const CHECK_START_OR_FIREWALL: Remedy =
     Remedy::fix("Check whether the broker hangs in its start, or a firewall rejects the connections to it.");
 
+pub(crate) const FIND_OTHER_PROCESS: Remedy = Remedy::fix(
+    "Find out which process runs there. If it is a second one with the id of {nodes}, stop it at once, because it \
+     serves the partitions without their records. Otherwise, correct -b or its tunnel.",
+);
+
 pub(crate) const CORRECT_ID_OF_ADDRESS: Remedy = Remedy::fix("Correct the id before the @ of this address.");
 
 pub(crate) const SEPARATE_ADDRESSES: Remedy = Remedy::fix(
