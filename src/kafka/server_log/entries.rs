@@ -30,6 +30,8 @@ const JVM_FAILURES: [&str; 9] = [
 ];
 /// With `-XX:+ExitOnOutOfMemoryError` and `-XX:+CrashOnOutOfMemoryError`, the JVM ends a running node with these words.
 const JVM_EXITS: [&str; 2] = ["Terminating due to java.", "Aborting due to java."];
+/// After the stack trace of a failed agent, Java says that the agent has ended the start.
+const JVM_VERDICT: &str = "FATAL ERROR in native method: ";
 /// The limit for the lines that continue one message.
 const FURTHER_LINES_MAX: usize = 2;
 
@@ -245,7 +247,11 @@ impl<'a> Entry<'a> {
 
     /// Only an error keeps its further lines. Other entries use them for lists, such as all settings.
     pub(super) fn whole_message(&self) -> String {
-        continued(self.message, if self.is_error() { &self.body } else { &[] })
+        let message = continued(self.message, if self.is_error() { &self.body } else { &[] });
+        match self.body.iter().find(|line| line.starts_with(JVM_VERDICT)) {
+            Some(verdict) if !message.contains(verdict) => format!("{message} {verdict}"),
+            _ => message,
+        }
     }
 
     /// The exceptions from the outermost to the deepest, without those that only repeat their cause.

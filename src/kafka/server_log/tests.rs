@@ -49,6 +49,18 @@ fn first_fatal_error_has_its_time_and_causes_behind_every_prefix() {
 }
 
 #[test]
+fn quote_keeps_the_verdict_about_a_failed_agent() {
+    let start = read(&[
+        "Exception in thread \"main\" java.lang.reflect.InvocationTargetException\n\tat a.B.c(B.java:1)\n",
+        "Caused by: java.net.BindException: Address already in use\n\t... 6 more\n",
+        "FATAL ERROR in native method: processing of -javaagent failed, processJavaStart failed\n",
+    ]);
+    let error = start.error.expect("an error");
+    assert!(error.message.contains("processing of -javaagent failed"), "{error:?}");
+    assert_eq!(error.causes, ["java.net.BindException: Address already in use"]);
+}
+
+#[test]
 fn layouts_without_brackets_are_read() {
     for line in [
         "2026-01-02 03:04:05,000 ERROR broken",

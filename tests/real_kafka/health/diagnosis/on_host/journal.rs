@@ -36,7 +36,7 @@ fn journal_shows_the_cause_of_each_failure() {
             (command("/opt/kafka/start.sh"), &["/opt/kafka/start.sh: No such file"]),
             (
                 format!("Environment=KAFKA_OPTS={on_port_of_sshd}\nAmbientCapabilities=CAP_NET_BIND_SERVICE"),
-                &["Address already in use"],
+                &["Address already in use", "processing of -javaagent failed"],
             ),
             (
                 "ExecStartPre=ls /data/kafka".to_owned(),
