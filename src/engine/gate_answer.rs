@@ -26,7 +26,7 @@ use crate::engine::conclusion::{Case, ColdStart, Inquiry, Judgement, Permit, con
 use crate::engine::coverage::Coverage;
 use crate::engine::gate::{Arguments, GateQuery, Refusal};
 use crate::engine::gate_answer::evaluation::{GateEvaluation, may_be_done};
-use crate::engine::gate_answer::server_file::{is_of_file, not_tried_without_file, reach_with_file, tried_file};
+use crate::engine::gate_answer::server_file::{is_of_file, reach_with_file, reach_without_file, tried_file};
 use crate::engine::gate_answer::summary::{summarize_closed, summarize_done, summarize_open};
 use crate::engine::nodes::nodes;
 use crate::engine::reliance::Reliance;
@@ -353,10 +353,7 @@ impl Inquiry for GateInquiry<'_> {
         let file = tried_file(case.view(), &case.results, self.is_file_unneeded());
         let mut reach = match file {
             Some(file) => reach_with_file(case.view(), file),
-            None if verdict == Verdict::Complete && self.starts_node() => Reach {
-                not_tried: not_tried_without_file(case.view()),
-                ..Reach::default()
-            },
+            None if verdict == Verdict::Complete && self.starts_node() => reach_without_file(case.view()),
             None => Reach::default(),
         };
         let stopped = case.view().proposal.start_of.filter(|_| verdict == Verdict::Complete);

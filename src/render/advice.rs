@@ -44,12 +44,14 @@ pub struct Wording<'a> {
     pub(crate) medium: Medium<'a>,
     pub tools: Tools<'a>,
     has_background: bool,
+    is_open_gate: bool,
 }
 
 impl<'a> Wording<'a> {
     pub fn of(report: &'a Report) -> Self {
         let mut wording = Self::new(&report.connection, &report.kafka_versions);
         wording.tools.needs_administrator = report.needs_administrator;
+        wording.is_open_gate = report.is_open_gate();
         wording
     }
 
@@ -62,6 +64,7 @@ impl<'a> Wording<'a> {
                 needs_administrator: false,
             },
             has_background: true,
+            is_open_gate: false,
         }
     }
 
@@ -148,10 +151,16 @@ impl<'a> Wording<'a> {
                 ("settings", _) => format!("the settings {}", self.place_of_config()),
                 ("command" | "commands", _) => format!("the {name} {}", self.place_of_commands()),
                 ("question", _) => question.map_or_default(command_in_text),
-                _ => pace(name, action, self.noun(action)),
+                _ => pace(name, action, self.noun(action), self.repeats_gate(action)),
             };
             text.push_str(&words);
         })
+    }
+
+    /// Whether the gate of this answer is also the one before each further node.
+    pub(crate) fn repeats_gate(self, action: &Action) -> bool {
+        let has_gate = action.only_if.as_ref().is_some_and(|gate| gate.nodes.is_empty());
+        self.is_open_gate && action.stops_nodes && has_gate
     }
 
     fn place_of_config(self) -> String {
@@ -231,7 +240,7 @@ fn controllers(action: &Action) -> &[Subject] {
 /// - `{restart}` is a predicate.
 /// - `{in_turn}` ends a clause that has said what to restart.
 /// - `{pace}` follows a sentence that has said so. `{pace_in_sync}` also says to wait for the replicas.
-fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
+fn pace(placeholder: &str, action: &Action, noun: &str, repeats_gate: bool) -> String {
     const IN_SYNC: &str = "wait until all replicas are in sync before the next";
     let count = if action.pace == Pace::LeaderLast {
         controllers(action).len()
@@ -245,10 +254,15 @@ fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
     };
     let is_round = action.pace == Pace::Together;
     let is_single = count == 1 && !is_round;
-    let nodes = if is_round {
-        "all nodes of this round together".to_owned()
+    let (nodes, unit) = if is_round {
+        ("all nodes of this round together".to_owned(), "round")
     } else {
-        format!("one {noun} at a time{order}")
+        (format!("one {noun} at a time{order}"), "restart")
+    };
+    let nodes = if repeats_gate {
+        format!("{nodes}, and run this gate again before each {unit}")
+    } else {
+        nodes
     };
     match placeholder {
         "restart" if is_single => format!("restart the {noun}"),
@@ -257,10 +271,8 @@ fn pace(placeholder: &str, action: &Action, noun: &str) -> String {
         "in_turn" => format!(", {nodes}"),
         "pace" => format!(" Restart {nodes}."),
         "pace_in_sync" if is_single => format!("Then {IN_SYNC} restart"),
-        "pace_in_sync" => format!(
-            "Restart {nodes}, and {IN_SYNC} {}",
-            if is_round { "round" } else { "restart" }
-        ),
+        "pace_in_sync" if repeats_gate => format!("Restart {nodes}"),
+        "pace_in_sync" => format!("Restart {nodes}, and {IN_SYNC} {unit}"),
         unknown => format!("{{{unknown}}}"),
     }
 }

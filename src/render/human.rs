@@ -36,6 +36,7 @@ use crate::kafka::server_properties::edit::Difference;
 use crate::questions::every_notice;
 use crate::questions::health::releases::{RELEASE_WITH_DEFECTS, UPGRADE_UNFINISHED};
 use crate::questions::migration::stages::STAGES;
+use crate::questions::restart;
 use crate::render::advice::Wording;
 use crate::render::headline::{self, headline, tag};
 use crate::render::human::actions::next;
@@ -43,8 +44,10 @@ use crate::render::layout::{aligned, short_time};
 use crate::render::{Row, Style, about_settings, completion, escape, impact, sanitize};
 use crate::report::text::{capitalize, sentence};
 use crate::report::{Assumption, Fix, NodeLatency, NodeStatus, Problem, Report, TriedFile, Verdict, Warning};
+use crate::rules::migration::formatted_disks::DISK_FORMAT_NOT_READ;
 use crate::rules::migration::reversibility::Rollback;
 use crate::rules::quorum::releases::UpgradeLimit;
+use crate::rules::server_file::checks::FILE_DIFFERS;
 
 pub(crate) use crate::render::human::actions::instructions;
 pub use crate::render::human::event::event;
@@ -76,8 +79,11 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
     if let Some(log) = &report.server_log {
         server_log::write(&mut text, log);
     }
+    let (changes, shown): (Vec<&Warning>, Vec<&Warning>) = shown_warnings(report, style)
+        .filter(|warning| !is_in_advice(warning, report))
+        .partition(|warning| is_purpose_of_restart(warning, report));
     let (urgent_warnings, other_warnings): (Vec<&Warning>, Vec<&Warning>) =
-        shown_warnings(report, style).partition(|warning| is_urgent(warning, report));
+        shown.into_iter().partition(|warning| is_urgent(warning, report));
     warnings(&mut text, &urgent_warnings, LINES_MAX);
     for (number, round) in (1..).zip(report.rounds.iter().flatten()) {
         text.line("", &format!("Round {number}: {}", subject::list(round)));
@@ -117,6 +123,9 @@ pub(crate) fn report(report: &Report, style: Style) -> String {
         text.line("", &format!("{message} [{id}]"));
     }
     tried_file(&mut text, report, style);
+    for change in changes {
+        text.line("", &change.message);
+    }
     not_tried(&mut text, report, style);
     rollback(&mut text, report);
     upgrades(&mut text, report);
@@ -171,6 +180,15 @@ fn completion_table(text: &mut Text, report: &Report) {
 /// configuration.
 fn is_urgent(warning: &Warning, report: &Report) -> bool {
     report.is_open_gate() && warning.id == RELEASE_WITH_DEFECTS.id
+}
+
+/// A loop only logs the warnings, so this one repeats a caution of the step.
+fn is_in_advice(warning: &Warning, report: &Report) -> bool {
+    warning.id == DISK_FORMAT_NOT_READ.id && report.is_open_gate()
+}
+
+fn is_purpose_of_restart(warning: &Warning, report: &Report) -> bool {
+    warning.id == FILE_DIFFERS.id && report.question.kind == QuestionKind::Gate(restart::GATE.name())
 }
 
 fn warnings(text: &mut Text, warnings: &[&Warning], limit: usize) {

@@ -27,7 +27,7 @@ pub struct UnattendedFlags {
     /// File from --snapshot. Blocks if a node has restarted since then, except those in --own-restarts
     #[arg(long, value_name = "FILE", help_heading = ADVANCED, hide_short_help = true)]
     pub alone_since: Option<PathBuf>,
-    /// Nodes that you have just restarted, such as 3,7. --alone-since allows that, and --accept broker-answers waits for them
+    /// Nodes that you restarted yourself since the snapshot in --alone-since, such as 3,7
     #[arg(long, value_name = "IDS", value_parser = node_ids)]
     #[arg(help_heading = ADVANCED, hide_short_help = true)]
     pub own_restarts: Option<BTreeSet<NodeId>>,

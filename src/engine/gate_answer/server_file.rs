@@ -7,6 +7,7 @@ use crate::kafka::server_properties::edit::Edit;
 use crate::kafka::server_properties::settings::{LISTENERS, LOG_DIRS, Mode};
 use crate::probe::listeners::{address, inter_broker_listener};
 use crate::report::{FindingStatus, Reach, TriedFile};
+use crate::rules::brokers::protocol::raises_protocol;
 use crate::rules::server_file::checks::{GROUPS, groups, hides};
 use crate::rules::server_file::comparison::without_former_values;
 use crate::rules::server_file::delivery::{self, Readiness};
@@ -169,17 +170,22 @@ fn other_parts_not_tried(file: NextFile<'_, '_>) -> Vec<String> {
         .collect()
 }
 
-/// Lists what an open gate that starts a node couldn't try, because the question has no file.
-pub(super) fn not_tried_without_file(view: &ClusterView<'_>) -> Vec<String> {
-    let file =
-        "the next file, disk, logins and connections of the node (--server-properties FILE on its host)".to_owned();
-    let of_step = new_connections(view).into_iter().chain(new_release(view));
-    [file].into_iter().chain(of_step).collect()
+/// What an open gate that starts a node couldn't try, because the question has no file.
+pub(super) fn reach_without_file(view: &ClusterView<'_>) -> Reach {
+    let file = "the node's next file. To check it too, add --server-properties FILE on that host".to_owned();
+    Reach {
+        not_tried: [file].into_iter().chain(new_release(view)).collect(),
+        background: Vec::from_iter(new_connections(view)),
+        ..Reach::default()
+    }
 }
 
 /// Each release has its own rules for a file, so the installed one can accept what the next one refuses.
 fn new_release(view: &ClusterView<'_>) -> Option<String> {
-    let release = view.proposal.upgrade_to?;
+    let release = view
+        .proposal
+        .upgrade_to
+        .filter(|to| to.minor() >= (4, 0) || !raises_protocol(view))?;
     Some(format!(
         "whether Kafka {release} accepts the file (kafka-storage.sh info -c FILE of that release)"
     ))

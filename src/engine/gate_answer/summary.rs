@@ -37,7 +37,7 @@ pub(super) fn summarize_done(done: &str, query: &GateQuery<'_>, stage: Option<St
     let next = if is_incomplete {
         "The stage isn't complete yet (kraft-check status)"
     } else if query.nodes.is_empty() && query.step.way_out.is_some() {
-        "No step remains"
+        "These brokers need no further step"
     } else {
         "Skip this step"
     };

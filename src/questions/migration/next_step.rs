@@ -58,19 +58,21 @@ pub(crate) fn with_stages(stage: &'static Stage, besides: &Coverage) -> Coverage
 
 const CREATE_CONTROLLER: Remedy = Remedy::new(
     PROVISION_CONTROLLERS.id,
-    "Create this properties file for {nodes}. Then run {command}, and start the controller.",
+    "Create this properties file for {nodes}, run {command}, and start the controller.",
 )
 .commands(|view, _| vec![format_command(view)])
 .cautions(after_format)
+.kind(RemedyKind::StartQuorum)
 .does(Operation::Start);
 
 const CREATE_CONTROLLERS: Remedy = Remedy {
-    advice: "Create this properties file for each controller. Then run {command}, and start the controller.",
+    advice: "Create this properties file for each controller, run {command}, and start it.",
     ..CREATE_CONTROLLER
 };
 
-const START_CONTROLLER: Remedy =
-    Remedy::new(PROVISION_CONTROLLERS.id, "Start {nodes} with {config}.").does(Operation::Start);
+const START_CONTROLLER: Remedy = Remedy::new(PROVISION_CONTROLLERS.id, "Start {nodes} with {config}.")
+    .kind(RemedyKind::StartQuorum)
+    .does(Operation::Start);
 
 const FORMAT_AND_START: Remedy = Remedy {
     advice: "Run {command}, unless the log directory of {nodes} is already formatted. Then start \
@@ -87,7 +89,7 @@ pub(crate) const MOVE_ALERTS: &str = "Collect the metrics of the controllers, to
 /// of that file gets an action.
 pub(crate) fn provision(view: &ClusterView<'_>) -> Vec<Action> {
     let mut actions = start_controllers(view);
-    // No controller is ready before a majority runs. A file is only that of one controller.
+    // A file is only that of one controller.
     if let Some(last) = actions.last_mut().filter(|_| view.proposal.file_of.is_none()) {
         last.wait_for = Some(Question::stage(QUORUM_PROVISIONED.id));
     }

@@ -49,7 +49,12 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
         return Vec::from_iter(start_broker(broker, query));
     }
     let with_commands = remedy_with_commands(view);
-    let mut actions = remaining_actions_as(query, &|usual| with_commands.unwrap_or(usual));
+    let choose = |usual: &'static Remedy| match with_commands {
+        Some(remedy) => remedy,
+        None if usual.id == RETURN_IN_LOOP.id && query.node().is_some() => &RETURN_IN_LOOP,
+        None => usual,
+    };
+    let mut actions = remaining_actions_as(query, &choose);
     let queue = queue_to_go_back(view).unwrap_or_default();
     // With a node, this gate is the precondition, so it isn't added again.
     for restart in actions
@@ -72,6 +77,10 @@ pub(super) fn actions(query: &GateQuery<'_>) -> Vec<Action> {
     }
     actions
 }
+
+/// It is usually the automation of the rollback that asks about one node.
+static RETURN_IN_LOOP: Remedy =
+    (BROKER_LEFT_KRAFT.remedy).worded("Restart {nodes} in migration mode with {config}. {pace_in_sync}.");
 
 fn await_restart() -> Caution {
     let template = "Check yourself that each restarted broker is back, because --accept \
@@ -309,9 +318,8 @@ fn cautions_of_commands(view: &ClusterView<'_>, _: &[Subject]) -> Vec<Caution> {
 
 static STOP_AND_DELETE: Remedy = with_commands(
     &ALL_CONTROLLERS_STOPPED.remedy,
-    "Stop all automation of the migration. Then stop {controllers}, and leave {them} stopped. \
-     After that, run these commands at once, in this order. Until then, the cluster has no \
-     controller.",
+    "Stop all automation of the migration, and stop {controllers} for good. This can't be undone. Then run these \
+     commands at once, in this order, because the cluster has no controller until then.",
 );
 
 static DELETE_AT_ONCE: Remedy = with_commands(

@@ -114,8 +114,7 @@ pub(super) const BROKER_LEFT_KRAFT: Check = check(Definition {
     manual_steps: &[BROKER_APIS],
     remedy: Remedy::new(
         "return-to-migration-mode",
-        "Stop all automation of the migration. Then restart {nodes} in migration mode with \
-         {config}. {pace_in_sync}.",
+        "Stop all automation of the migration, and restart {nodes} in migration mode with {config}. {pace_in_sync}.",
     )
     .config(return_to_migration_mode)
     .stops(Pace::InTurn),
@@ -332,14 +331,14 @@ pub(super) const BROKER_LEFT_MIGRATION: Check = check(Definition {
     because: "A broker with the migration flag looks for KRaft controllers.",
     source: "KIP-866",
     manual_steps: &[BROKER_FLAG],
-    remedy: Remedy::new(
-        "leave-migration-mode",
-        "Stop all automation of the migration. Then restart {nodes} with {config}. {pace_in_sync} \
-         (kraft-check gate rollback --wait). Without the controllers, kraft-check health can't \
-         succeed.",
-    )
-    .config(return_to_zookeeper)
-    .stops(Pace::InTurn),
+    remedy: Remedy::new("leave-migration-mode", "Restart {nodes} with {config}. {pace_in_sync}.")
+        .cautions(|_, _| {
+            let template =
+                "Wait with kraft-check gate rollback --wait, because health can't succeed without the controllers.";
+            vec![Caution::background("wait-with-gate", template)]
+        })
+        .config(return_to_zookeeper)
+        .stops(Pace::InTurn),
 })
 .when(&NOT_GIVEN_UP);
 

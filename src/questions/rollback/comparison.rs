@@ -32,7 +32,7 @@ pub(super) fn comparison(query: &GateQuery<'_>, verdict: Verdict) -> Addendum {
     let mut comparison = of_log.unwrap_or_else(|| Comparison {
         with: Counterpart::Zookeeper,
         compared: Some(BTreeMap::from([(Kind::Topics, count)])),
-        not_compared: vec!["everything but the names of the topics that the brokers list".to_owned()],
+        not_compared: vec!["anything but their names".to_owned()],
         differences: Vec::new(),
     });
     let missing = (lacking.into_iter()).map(|name| Difference::new(&Item::Topic(name.clone()), State::Missing));

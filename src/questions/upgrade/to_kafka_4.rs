@@ -279,9 +279,13 @@ const NODE_UPGRADED: Check = check(Definition {
     manual_steps: &[KAFKA_VERSION],
     remedy: Remedy::new(
         "upgrade-node",
-        "Install Java 17 or later on every host. Then restart {nodes} with the new release.{pace} \
-         Wait until all replicas are in sync before the next restart.",
+        "Restart {nodes} with the new release.{pace} Wait until all replicas are in sync before the next restart.",
     )
+    .cautions(|view, nodes| {
+        let is_unknown = nodes.iter().any(|node| !HAS_JAVA_17.truth(view, *node).is_proven());
+        let template = "Kafka 4 needs Java 17 or later on every host.";
+        Vec::from_iter(is_unknown.then(|| Caution::requirement("install-java", "java-supported", template)))
+    })
     .kind(RemedyKind::Install)
     .stops(Pace::ControllersFirst)
     .does(Operation::Install),

@@ -1,9 +1,10 @@
 //! The next actions as text, with their configuration, commands and preconditions.
 
+use std::slice;
+
 use crate::facts::subject::list as list_nodes;
 use crate::framework::config_change::{Assignments, ConfigChange};
 use crate::framework::question::QuestionKind;
-use crate::framework::remedy::Pace;
 use crate::kafka::server_properties::edit::escaped_line;
 use crate::questions::migration::stages::STAGES;
 use crate::questions::restart;
@@ -149,30 +150,25 @@ fn new_files(text: &mut Text, label: &str, first: &Action, actions: &[Action], w
     if let Some(file) = files().next() {
         lines(text, file, true);
     }
-    for (action, file) in actions.iter().zip(files()) {
+    for (action, file) in actions.iter().zip(files()).filter(|_| actions.len() > 1) {
         text.line("      ", &format!("Add these lines on {}:", list_nodes(&action.nodes)));
         lines(text, file, false);
     }
-    text.line("      ", "Then run on each controller:");
+    text.line("      ", "Run on each controller:");
     commands(text, &wording.tools.lines(&first.commands));
 }
 
 /// Writes the text, the changes to the properties file, and then the commands, which can depend on those changes.
 pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wording: Wording<'_>) {
+    if new_file(action).is_some() {
+        return new_files(text, label, action, slice::from_ref(action), wording);
+    }
     advice(text, label, &wording.paragraphs(action));
-    let config = &action.config;
-    if let Some(ConfigChange {
-        set, is_new_file: true, ..
-    }) = config
-    {
-        for (key, value) in set.iter() {
-            text.literal("        ", &escaped_line(key, value.as_deref().unwrap_or_default()));
-        }
-    } else if let Some(
+    if let Some(
         change @ ConfigChange {
             set, rename, remove, ..
         },
-    ) = config.as_ref().filter(|it| !it.is_empty())
+    ) = action.config.as_ref().filter(|it| !it.is_empty())
     {
         // The text explains what to do about an unknown authorizer.
         for (key, value) in set
@@ -201,14 +197,12 @@ pub(crate) fn instructions(text: &mut Text, label: &str, action: &Action, wordin
 
 fn precondition(text: &mut Text, action: &Action, report: &Report) {
     let Some(question) = &action.only_if else { return };
-    let label = if action.pace == Pace::Together && !report.is_status() {
-        return text.line("      ", "Run this gate again before each round.");
+    let label = if Wording::of(report).repeats_gate(action) {
+        return;
     } else if !action.stops_nodes || action.nodes.len() < 2 {
         "Before that, this must return 0"
     } else if question.kind == QuestionKind::Gate(restart::GATE.name()) {
         "Before each restart, this must return 0 for that node"
-    } else if report.is_open_gate() {
-        return text.line("      ", "Run this gate again before each restart.");
     } else {
         "Before each restart, this must return 0"
     };

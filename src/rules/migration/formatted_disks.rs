@@ -34,8 +34,8 @@ pub(crate) fn restore_old_format(directories: &[&str]) -> ToolCommand {
 
 /// The caution for a broker that starts without the migration flag.
 pub(crate) fn unless_disk_was_read(view: &ClusterView<'_>, id: NodeId) -> Option<Caution> {
-    let template = "A broker exits in this step if its disk was formatted for KRaft, so first run {command} on the \
-        host of {nodes}. It changes nothing on any other disk.";
+    let template = "First run {command} on the host of {nodes}, which only changes a disk that was formatted for KRaft. \
+        Such a broker would exit.";
     let caution = Caution::requirement("restore-old-format", "disk-fits", template)
         .about(vec![Subject::Broker(id)])
         .command(restore_old_format(&log_directories(view, id)));

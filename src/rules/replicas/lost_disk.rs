@@ -91,7 +91,7 @@ fn format(view: &ClusterView<'_>, file: &str, bearing: Bearing) -> Vec<Caution> 
 /// The repair of `disk-fits` for a node whose directory is empty, or lacks last copies.
 pub(crate) const BRING_DISK_BACK: Remedy = Remedy::new(
     "correct-directories",
-    "Mount the right disk of {nodes} with all its data, or correct its log directories. Then ask again.",
+    "Mount the right disk of {nodes} with all its data, or correct its log directories.",
 )
 .kind(RemedyKind::StartWithDisk)
 .cautions(|view, _| NextFile::of_question(view).map_or_default(if_really_lost));
@@ -126,8 +126,8 @@ fn if_really_lost(file: NextFile<'_, '_>) -> Vec<Caution> {
     if file.settings.mode().is_kraft() {
         return format(view, file_of_question(view), Bearing::Repair);
     }
-    let template = "If a disk was replaced, add the acceptance instead. The broker needs no format, and copies its \
-        partitions from the other brokers.";
+    let template =
+        "If the disk is new, add the acceptance below. The broker then copies its partitions, and needs no format.";
     vec![Caution::repair("start-empty", template).when(When::DiskLost)]
 }
 

@@ -226,6 +226,14 @@ const CORRECT_DISK: Remedy = Remedy::new(
         remedy: RESTORE_META,
     },
     Alternative {
+        only_where: |view| NextFile::of_question(view).is_some_and(|file| !disks::earlier_attempt(file).is_empty()),
+        remedy: Remedy::new(
+            "correct-directories",
+            "Don't start {nodes} with the directory of an earlier migration.",
+        )
+        .config(|view, node| repair(view, node, disks::flaws)),
+    },
+    Alternative {
         only_where: |view| NextFile::of_question(view).is_some_and(disks::adds_disk),
         remedy: FORMAT_NEW_DISK,
     },
@@ -592,12 +600,18 @@ const OWN_LOGIN_REFUSED: Notice = Notice {
     documentation: documentation::SASL,
 };
 
-const FILE_DIFFERS: Notice = Notice {
+pub(crate) const FILE_DIFFERS: Notice = Notice {
     id: "file-differs",
     bearing: Bearing::Requirement("file-keeps-records"),
     find: |view, _| {
         let describe = |file: NextFile<'_, '_>| {
-            let to_warning = |it| WarningText::new(Some(file.node), format!("not part of this step: {it}"));
+            let is_everyday = view.proposal.mode.is_none() && view.proposal.upgrade_to.is_none();
+            let label = if is_everyday {
+                "new at the next start"
+            } else {
+                "not part of this step"
+            };
+            let to_warning = |it| WarningText::new(Some(file.node), format!("{label}: {it}"));
             differences(file).into_iter().map(to_warning).collect()
         };
         NextFile::of_question(view).map_or_default(describe)

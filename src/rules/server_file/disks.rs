@@ -439,7 +439,7 @@ fn metadata_log(file: NextFile<'_, '_>) -> Vec<Flaw> {
 }
 
 /// A new controller must not start with the metadata log of an earlier attempt to migrate.
-fn earlier_attempt(file: NextFile<'_, '_>) -> Vec<Flaw> {
+pub(super) fn earlier_attempt(file: NextFile<'_, '_>) -> Vec<Flaw> {
     let is_due = file.is_new_controller()
         && file.is_provisioning()
         && is_outside_present_attempt(file)

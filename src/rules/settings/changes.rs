@@ -91,7 +91,11 @@ pub(crate) fn join_quorum(view: &ClusterView<'_>, broker: Subject, member: Optio
     if own_value(view, broker, AUTHORIZER).is_some_and(|class| !class.is_empty()) {
         let template = "Add the users of the controllers to super.users, unless an ACL allows them \
             ClusterAction. Otherwise, the broker gets no metadata after the metadata migration.";
-        let caution = Caution::requirement("authorize-controllers", "node-login-works", template);
+        let mut caution = Caution::requirement("authorize-controllers", "node-login-works", template);
+        // The controllers usually share these users. The gate with the file of a controller tests that.
+        if NextFile::of(view, broker).is_some_and(|file| !file.trial.super_users.is_empty()) {
+            caution.bearing = Bearing::Background;
+        }
         change.cautions.push(caution.about(Scope::Controllers.resolve(view)));
     }
     change

@@ -199,7 +199,7 @@ fn rollback_stops_accepting_missing_brokers_once_all_respond() {
         serde_json::json!(["controllers-work"]),
         "{restart:#}"
     );
-    assert_eq!(restart["cautions"][0]["id"], "await-restart");
+    assert_eq!(restart["cautions"][1]["id"], "await-restart");
 }
 
 #[test]

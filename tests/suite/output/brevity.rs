@@ -27,6 +27,26 @@ fn status_of_fifty_healthy_brokers_has_at_most_twelve_lines() {
 }
 
 #[test]
+fn open_gate_of_an_ordinary_migration_has_five_lines_and_no_warning() {
+    for (phase, gate) in [
+        ("nothing-begun", "quorum-provisioned"),
+        ("quorum-up", "brokers-in-migration"),
+        ("broker-1-in-migration-mode", "brokers-in-migration 2"),
+        ("metadata-copied", "brokers-migrated"),
+        ("broker-1-on-kraft", "brokers-migrated 2"),
+        ("broker-3-on-kraft", "finalized --soak 0"),
+    ] {
+        let ran = run(&format!("rehearse --brokers 3 --hold {phase} gate {gate}"));
+        let is_text = |line: &&str| !line.starts_with("        ") && !line.contains("Add these lines on");
+        let lines = ran.stdout.lines().filter(is_text).count();
+        assert!(
+            ran.code == 0 && lines <= 5 && !ran.stdout.contains("Warning"),
+            "{ran:?}"
+        );
+    }
+}
+
+#[test]
 fn only_verbose_output_has_a_warning_that_needs_no_action() {
     let warns = |flag| {
         run(&format!("rehearse --hold broker-1-on-kraft gate restart 2 {flag}"))
