@@ -6,6 +6,7 @@ mod failed_starts;
 mod init_scripts;
 mod manual;
 mod monitor;
+mod program;
 mod protocol;
 pub(crate) mod role;
 mod serial;

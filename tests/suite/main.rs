@@ -130,6 +130,7 @@ mod verdicts {
     }
     mod operator;
     mod partial_views;
+    mod procedure;
     mod restart {
         mod connections;
         mod damaged_disks;

@@ -38,7 +38,7 @@ const WAITS_MAX: usize = 8;
 
 /// What happens to one node. A restart cures it, unless the comment says otherwise.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Accident {
+pub(super) enum Accident {
     Stopped(NodeId),
     Hung(NodeId),
     /// Configuration management restarts the node without the migration flag.
@@ -80,7 +80,7 @@ const ACCIDENTS: [Accident; 14] = [
 ];
 
 impl Accident {
-    fn happen(self, cluster: &mut Cluster) {
+    pub(super) fn happen(self, cluster: &mut Cluster) {
         let mut fault = |node, fault| cluster.faults.add(NodeFault { node, fault });
         match self {
             Stopped(id) => cluster.stop(id),
@@ -133,8 +133,8 @@ impl fmt::Display for Outcome {
     }
 }
 
-struct World {
-    cluster: SharedCluster,
+pub(super) struct World {
+    pub(super) cluster: SharedCluster,
     network: Arc<ConnectionPool>,
     plan: Plan,
     expected: Expected,
@@ -144,7 +144,7 @@ struct World {
 }
 
 impl World {
-    fn new(phase: usize, accidents: &[Accident]) -> Self {
+    pub(super) fn new(phase: usize, accidents: &[Accident]) -> Self {
         let mut cluster = cluster(Version::V3_9, BROKERS, 3, 1);
         let brokers: BTreeSet<NodeId> = (1..=BROKERS).collect();
         let controllers: BTreeSet<NodeId> = (3001..=3003).collect();
@@ -176,7 +176,7 @@ impl World {
         }
     }
 
-    async fn look(&self) -> Snapshot {
+    pub(super) async fn look(&self) -> Snapshot {
         if self.began.elapsed() > PATIENCE {
             for id in self
                 .accidents
@@ -421,7 +421,7 @@ fn is_pause(action: &Action) -> bool {
 }
 
 /// What the cluster loses while this node is down.
-fn damage_of_stop(cluster: &Cluster, id: NodeId) -> Option<String> {
+pub(super) fn damage_of_stop(cluster: &Cluster, id: NodeId) -> Option<String> {
     let partitions = cluster
         .topics
         .iter()
