@@ -41,7 +41,7 @@ use crate::probe::pool::ConnectionPool;
 use crate::probe::security::ClientSecurity;
 use crate::probe::silences::Silences;
 use crate::probe::snapshot::content::Contents;
-use crate::probe::snapshot::{Depth, Expected, Node, Probe, Snapshot, recording};
+use crate::probe::snapshot::{Depth, ErrorKind, Expected, Node, Probe, Snapshot, recording};
 use crate::probe::{ContentPlan, Plan, probe};
 use crate::questions::health::node::is_other_node;
 use crate::questions::migration::prerequisites::RELEASE_KEEPS_ALL;
@@ -280,12 +280,8 @@ pub(super) async fn snapshot_for(
         Purpose::Preview => ContentPlan::Never,
     };
     let mut first = probe_first(network, &mut plan, expected, deadline, &missing_content).await;
-    // If no node responds, only the file names the ZooKeeper that can still have the session of its killed broker.
-    let has_response = first.probes.iter().flat_map(|probe| &probe.nodes).any(Node::responds);
-    if let Some(address) = goal
-        .zookeeper_of_file()
-        .filter(|_| !has_response && plan.zookeeper.is_none())
-    {
+    let lacks_address = plan.zookeeper.is_none() && first.probes.iter().all(lacks_zookeeper);
+    if let Some(address) = goal.zookeeper_of_file().filter(|_| lacks_address) {
         plan.zookeeper = Some(address);
         first = probe_first(network, &mut plan, first.expected, deadline, &missing_content).await;
     }
@@ -293,6 +289,13 @@ pub(super) async fn snapshot_for(
     // A gate always probes twice, because the operator acts on it, and the first probe can miss a very recent restart.
     let always_twice = goal.is_gate() && is_answer;
     Ok(confirm(first, network, &plan, deadline, always_twice).await)
+}
+
+/// Whether only a file can name ZooKeeper. Controllers before 3.7 don't report it, and it can still have the session of a
+/// killed broker if no node responds.
+fn lacks_zookeeper(probe: &Probe) -> bool {
+    let is_unnamed = (probe.zookeeper.result.as_ref()).is_err_and(|error| error.kind == ErrorKind::NoAddress);
+    is_unnamed || !probe.nodes.iter().any(Node::responds)
 }
 
 /// Whether the node in the question doesn't respond. Only its host then shows whether it may start.

@@ -182,6 +182,27 @@ fn file_isnt_blamed_while_the_controllers_are_missing() {
 }
 
 #[test]
+fn next_file_names_zookeeper_if_no_node_does() {
+    let mut held = HeldRehearsal::at("nothing-begun", "--brokers 2 --kafka 3.6");
+    let first_gate = held.ask("gate quorum-provisioned --accept release-keeps-metadata");
+    let address = first_gate["next_actions"][0]["config"]["set"]["zookeeper.connect"].as_str();
+    let file = format!("broker.id=1\nzookeeper.connect={}\n", address.expect("an address"));
+    held.host.write("work/next", &file);
+    for phase in [
+        "quorum-up",
+        "broker-1-in-migration-mode",
+        "broker-2-in-migration-mode",
+        "metadata-copied",
+        "broker-1-on-kraft",
+        "broker-2-on-kraft",
+    ] {
+        held.go_on_to(phase);
+    }
+    let is_compared = |flag| held.ask(&format!("gate rollback 1 {flag}"))["comparisons"][0]["compared"].is_object();
+    assert_eq!(["", "--server-properties next"].map(is_compared), [false, true]);
+}
+
+#[test]
 fn file_of_a_controller_is_tried_while_the_first_ones_run() {
     try_file_of_last_controller("--fault 3003=refuse");
 }
