@@ -83,6 +83,7 @@ pub(crate) struct Once<'a> {
     pub(crate) min_isrs: OnceCell<MinIsrs<'a>>,
     pub(crate) assigned: OnceCell<Option<Assigned<'a>>>,
     pub(crate) out_of_sync: OnceCell<BTreeSet<NodeId>>,
+    pub(crate) without_replicas: OnceCell<BTreeSet<NodeId>>,
     pub(crate) without_online_holder: OnceCell<Vec<&'a Partition>>,
     pub(crate) may_have_old_metadata: OnceCell<Vec<NodeId>>,
     pub(crate) with_zookeeper_login: OnceCell<Vec<&'a Configs>>,

@@ -11,14 +11,18 @@ use crate::rules::prelude::*;
 /// The brokers whose replicas are missing: those that are out of sync, or the last ones of a partition without a
 /// leader.
 pub(crate) fn brokers_without_replicas(view: &ClusterView<'_>) -> impl Iterator<Item = NodeId> {
-    degraded_partitions(view).flat_map(|partition| {
-        let is_missing = |id: &&NodeId| !partition.isr.contains(id);
-        if partition.leader < 0 {
-            holders(view, partition)
-        } else {
-            partition.replicas.iter().filter(is_missing).copied().collect()
+    let brokers = view.once.without_replicas.get_or_init(|| {
+        let mut brokers = BTreeSet::new();
+        for partition in degraded_partitions(view) {
+            if partition.leader < 0 {
+                brokers.extend(holders(view, partition));
+            } else {
+                brokers.extend(partition.replicas.iter().filter(|id| !partition.isr.contains(id)));
+            }
         }
-    })
+        brokers
+    });
+    brokers.iter().copied()
 }
 
 /// The brokers with all committed records. Up to Kafka 3.9, the last one stays in the ISR. With eligible leader
