@@ -1,10 +1,10 @@
 //! Reads the topics, settings, ACLs, quotas and users of ZooKeeper and of KRaft.
 
-use std::collections::BTreeSet;
 use std::mem::take;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::kafka::model::topics::Replicas;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{Contents, Item, KraftContent, OutdatedState, PartitionState, ZookeeperContent};
 use crate::probe::snapshot::{ApiVersions, Depth, Error, MetadataLog, Node, NodeKind, Response, Znodes};
@@ -133,7 +133,11 @@ fn take_outdated_states(zookeeper: &mut ZookeeperContent, kraft: &mut KraftConte
 
 /// A higher version is normal, because each new active controller writes the znodes again.
 fn is_behind(stored: &PartitionState, current: &PartitionState) -> bool {
-    let roles = |state: &PartitionState| (state.leader, BTreeSet::from_iter(state.isr.clone()));
+    let roles = |state: &PartitionState| {
+        let mut isr = Replicas::from(state.isr.as_slice());
+        isr.sort_unstable();
+        (state.leader, isr)
+    };
     stored.leader_epoch < current.leader_epoch
         || stored.leader_epoch == current.leader_epoch
             && (stored.partition_epoch < current.partition_epoch || roles(stored) != roles(current))

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::probe::collector::store_updates;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Node, Role, Topics};
+use crate::probe::topics::lists;
 use crate::probe::{Nodes, Stopwatch};
 
 /// The limit for the partitions in the responses of all brokers together, which then have about 2 MB.
@@ -60,16 +61,20 @@ pub(super) fn may_have_migrated(node: &Node) -> bool {
 /// Selects topics with about this many partitions in total. The checksums of the names decide, so that each probe
 /// selects the same topics.
 pub(super) fn sample(nodes: &Nodes, partitions: usize) -> Arc<[Arc<str>]> {
-    let lists = || nodes.values().flat_map(|node| &node.topics.result);
-    let per_topic = lists()
+    let lists = lists(nodes);
+    let per_topic = lists
+        .iter()
         .map(|list| list.partitions.div_ceil(list.topics.max(1)))
         .max()
         .unwrap_or(1)
         .max(1);
-    let names: BTreeSet<(u32, &Arc<str>)> = lists()
+    let mut names: Vec<(u32, &Arc<str>)> = lists
+        .into_iter()
         .flat_map(Topics::typical_replica_sets)
         .map(|set| (crc32c::crc32c(set.topic.as_bytes()), set.topic))
         .collect();
+    names.sort_unstable();
+    names.dedup();
     let count = (partitions / per_topic as usize).clamp(1, TOPICS_MAX);
     names
         .into_iter()

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use foldhash::HashSet;
 use tokio::time::{Instant, sleep};
 
 use crate::kafka::connection::{Connection, LogDirContent};
@@ -22,8 +23,10 @@ const DELETION_TIME_MAX: Duration = Duration::from_secs(3);
 const TOPICS_PER_REQUEST: usize = 1_000;
 const RECHECK_INTERVAL: Duration = Duration::from_millis(250);
 
+pub(crate) type TopicNames = Arc<HashSet<Arc<str>>>;
+
 /// Returns the topics that exist. `None` if the brokers have no authorizer, because they hide nothing then.
-pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) -> Option<BTreeSet<Arc<str>>> {
+pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) -> Option<TopicNames> {
     let is_asked = |node: &&Node| node.node_kind == NodeKind::Broker && node.metadata.result.is_ok();
     let brokers = || nodes.values().filter(is_asked);
     let has_authorizer = !brokers().all(Node::has_no_authorizer);
@@ -33,10 +36,8 @@ pub(crate) async fn read(context: &Arc<ProbeContext>, nodes: &mut Nodes) -> Opti
         .collect();
     store_updates(context, nodes, tasks).await;
     let log_dirs = nodes.values_mut().flat_map(|node| &mut node.log_dirs.result);
-    let topics = log_dirs
-        .flat_map(|log_dirs| std::mem::take(&mut log_dirs.topics))
-        .collect();
-    has_authorizer.then_some(topics)
+    let topics = log_dirs.flat_map(|log_dirs| std::mem::take(&mut log_dirs.topics));
+    has_authorizer.then_some(Arc::new(topics.collect()))
 }
 
 async fn read_node(context: Arc<ProbeContext>, mut node: Node, keeps_topics: bool) -> Node {

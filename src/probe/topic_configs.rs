@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use crate::kafka::connection::Connection;
 use crate::kafka::dynamic_settings::UNCLEAN_ELECTIONS;
+use crate::kafka::model::topics::ReplicaSet;
 use crate::kafka::protocol::{ApiRequest, TOPIC_AUTHORIZATION_FAILED};
 use crate::probe::history::REUSE_FACTOR;
 use crate::probe::leaderless::leaderless;
@@ -18,6 +19,7 @@ use crate::probe::pool::ProbeContext;
 use crate::probe::reassignments::has_reassignment;
 use crate::probe::snapshot::{Error, ErrorKind, MinIsr, Node, Response, Role, TopicSetting, Topics, Znodes};
 use crate::probe::throttles::{FOLLOWER, LEADER, has_rate};
+use crate::probe::topics::lists;
 use crate::probe::zookeeper::{self, Target, as_zookeeper_error};
 use crate::probe::{NodeKey, Nodes, Stopwatch};
 
@@ -51,20 +53,12 @@ impl TopicConfigs<'_> {
     /// Reads `min.insync.replicas` of the topics with a replica out of sync. Before a stop, reads it for all topics
     /// that can lose a replica and stay online.
     pub(crate) async fn read_min_isr(&self, nodes: &mut Nodes) {
-        let mut topics = HashSet::default();
-        let mut degraded = HashSet::default();
-        for set in nodes
-            .values()
-            .flat_map(|node| &node.topics.result)
-            .flat_map(Topics::typical_replica_sets)
-        {
-            if set.in_sync.len() < set.replicas.len() {
-                degraded.insert(set.topic);
-                topics.insert(set.topic);
-            } else if self.context.plan.interruptions && set.replicas.len() > 1 {
-                topics.insert(set.topic);
-            }
-        }
+        let lists = lists(nodes);
+        let sets = || lists.iter().flat_map(|list| list.typical_replica_sets());
+        let is_degraded = |set: &ReplicaSet<'_>| set.in_sync.len() < set.replicas.len();
+        let needed = sets().filter(|set| is_degraded(set) || self.context.plan.interruptions && set.replicas.len() > 1);
+        let needed: Vec<&Arc<str>> = needed.map(|set| set.topic).collect();
+        let mut topics: HashSet<&Arc<str>> = needed.iter().copied().collect();
         if topics.is_empty() {
             return;
         }
@@ -72,10 +66,12 @@ impl TopicConfigs<'_> {
         let began = Instant::now();
         let reusable = history.min_isr().clone().filter(|(until, _)| began < *until);
         let is_reused = reusable.is_some();
-        let mut known = reusable.map_or_default(|(_, values)| values);
-        known.retain(|it| !degraded.contains(&it.topic) && topics.remove(&it.topic));
-        let mut topics: Vec<Arc<str>> = topics.into_iter().cloned().collect();
-        topics.sort_unstable();
+        let known = reusable.map_or_default(|(_, mut values)| {
+            let degraded: HashSet<&Arc<str>> = sets().filter(is_degraded).map(|set| set.topic).collect();
+            values.retain(|it| !degraded.contains(&it.topic) && topics.remove(&it.topic));
+            values
+        });
+        let topics: Vec<Arc<str>> = needed.into_iter().filter(|it| topics.remove(it)).cloned().collect();
         let Some((key, response)) = self.read(nodes, &topics, Request::MinIsr).await else {
             return;
         };
@@ -145,10 +141,7 @@ impl TopicConfigs<'_> {
         }
         let history = &self.context.pool.history;
         let are_all = self.context.plan.interruptions;
-        let sets = nodes
-            .values()
-            .flat_map(|node| &node.topics.result)
-            .flat_map(Topics::typical_replica_sets);
+        let sets = lists(nodes).into_iter().flat_map(Topics::typical_replica_sets);
         let sets = sets.filter(|set| are_all || set.in_sync.len() < set.replicas.len());
         let topics = Vec::from_iter(sets.map(|set| Arc::clone(set.topic)).collect::<BTreeSet<_>>());
         if topics.is_empty() {

@@ -1,10 +1,12 @@
 //! Reads topics for `health`, and for a stage that must find the brokers by their replicas.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
+
+use foldhash::{HashSet, HashSetExt};
 
 use crate::kafka::connection::Connection;
 use crate::probe::collector::store_updates;
+use crate::probe::log_dirs::TopicNames;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::{Error, Metadata, Node, NodeKind, Response, Role, Topics};
 use crate::probe::{Nodes, Plan, Stopwatch, log_dirs};
@@ -113,8 +115,15 @@ pub(super) fn broker_metadata(node: &Node) -> Option<&Metadata> {
     (node.node_kind == NodeKind::Broker && is_known && !metadata.brokers.is_empty()).then_some(metadata)
 }
 
+/// The lists of topics that the brokers have returned. Equal ones usually count once.
+pub(super) fn lists(nodes: &Nodes) -> Vec<&Topics> {
+    let mut lists: Vec<&Topics> = nodes.values().flat_map(|node| &node.topics.result).collect();
+    lists.dedup_by(|one, other| one.shares_partitions(other));
+    lists
+}
+
 /// `existing` are the topics in the brokers' log directories, if these were read.
-async fn read_node(context: Arc<ProbeContext>, mut node: Node, existing: Option<BTreeSet<Arc<str>>>) -> Node {
+async fn read_node(context: Arc<ProbeContext>, mut node: Node, existing: Option<TopicNames>) -> Node {
     let stopwatch = Stopwatch::start();
     let response = context
         .with_connection(&node, async |connection| topics(&context, connection, existing).await)
@@ -123,17 +132,14 @@ async fn read_node(context: Arc<ProbeContext>, mut node: Node, existing: Option<
     node
 }
 
-async fn topics(
-    context: &ProbeContext,
-    connection: &mut Connection,
-    existing: Option<BTreeSet<Arc<str>>>,
-) -> Response<Topics> {
+async fn topics(context: &ProbeContext, connection: &mut Connection, existing: Option<TopicNames>) -> Response<Topics> {
     let mut response = connection.topics(&context.pool.history.last_topics).await;
-    if let (Ok(topics), Some(mut unlisted)) = (&mut response.result, existing) {
-        for set in topics.typical_replica_sets() {
-            unlisted.remove(set.topic);
-        }
-        match hidden_topics(connection, &Vec::from_iter(unlisted)).await {
+    if let (Ok(topics), Some(existing)) = (&mut response.result, existing) {
+        let mut listed = HashSet::with_capacity(existing.len());
+        listed.extend(topics.typical_replica_sets().map(|set| set.topic));
+        let mut unlisted: Vec<_> = existing.iter().filter(|it| !listed.contains(it)).cloned().collect();
+        unlisted.sort_unstable();
+        match hidden_topics(connection, &unlisted).await {
             Ok(hidden) => topics.hidden = Some(hidden),
             Err(error) => response.result = Err(error),
         }

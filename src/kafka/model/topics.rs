@@ -2,10 +2,11 @@
 
 mod by_topic;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use foldhash::HashSet;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
@@ -60,6 +61,12 @@ impl Topics {
     /// Whether [`Topics::replica_sets`] is complete.
     pub fn has_all_replicas(&self) -> bool {
         self.placement.is_some() && !self.is_placement_partial && self.omission().is_none()
+    }
+
+    /// Whether both lists share their memory, so that it is enough to read one.
+    pub(crate) fn shares_partitions(&self, other: &Self) -> bool {
+        let placement = |topics: &Self| topics.placement.as_ref().map(|it| it.as_ptr());
+        Arc::ptr_eq(&self.degraded, &other.degraded) && placement(self) == placement(other)
     }
 
     /// Removes the partitions of the other topics. The counts and the loads stay.
@@ -174,7 +181,7 @@ pub struct LogDirs {
     pub disks: Vec<Disk>,
     /// Topics with a replica on this broker. Not recorded, because [`Topics::hidden`] has what matters.
     #[serde(skip)]
-    pub topics: BTreeSet<Arc<str>>,
+    pub topics: HashSet<Arc<str>>,
     /// The directories of partitions that aren't assigned to this broker. They are only read from ZooKeeper brokers,
     /// for the migration.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -1,9 +1,9 @@
 //! Decodes `DescribeLogDirs`.
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use foldhash::HashSet;
 use kafka_protocol::messages::DescribeLogDirsRequest;
 
 use crate::kafka::Error;
@@ -27,7 +27,7 @@ pub(crate) fn unused_directories(reader: &mut Reader<'_>, version: i16) -> Resul
 }
 
 fn replicas(reader: &mut Reader<'_>, version: i16, keeps_topics: bool) -> Result<LogDirs, Error> {
-    let mut topics = BTreeSet::new();
+    let mut topics = HashSet::default();
     let mut unused = Vec::new();
     let log_dirs = directories(reader, version, |log_dir, name, partitions| {
         let topic = LazyCell::new(|| topic_name(name));
