@@ -3,7 +3,7 @@ argument_specs:
     short_description: Restart the nodes of the play in the order of the gate
     options:
       kraft_stage:
-        description: The next stage of the migration, or restart for an everyday restart.
+        description: The next stage of the migration, restart for an everyday restart, or upgrade 3.9 to raise the protocol.
         type: str
         default: brokers-migrated
       kraft_node:

@@ -3,7 +3,7 @@
     # In a migration, one probe is enough, because the gate of the next node checks the whole cluster.
     - name: Wait until the node has taken the step
       kraft_check.migration.kraft_check:
-        command: "{{ 'health' if kraft_stage == 'restart' else 'stage ' + kraft_stage }}"
+        command: "{{ 'health' if kraft_stage is match('restart|upgrade') else 'stage ' + kraft_stage }}"
         only: "{{ kraft_node }}"
         args: >-
           {{ kraft_args + ['--wait', '--timeout', kraft_timeout]

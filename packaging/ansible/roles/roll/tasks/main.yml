@@ -13,6 +13,12 @@
     fail_msg: Set kraft_node for each host. The play needs either no serial, or serial 1 without kraft_at_once.
     quiet: true
 
+- name: Require a step whose end this role can wait for
+  ansible.builtin.assert:
+    that: kraft_stage != 'rollback'
+    fail_msg: This role doesn't roll back. Use roll.sh, or the role gate around your own restart.
+    quiet: true
+
 - name: Inspect this host
   ansible.builtin.import_tasks: inspect_host.yml
 
