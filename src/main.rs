@@ -20,7 +20,8 @@ fn main() -> ExitCode {
     if std::env::args_os().skip(1).eq([lock::FLAG]) {
         return lock::lock_stdin();
     }
-    interrupt::install(give_up);
+    // Without its handlers, a signal still ends the process.
+    let _ = interrupt::install(give_up);
     let args = match check_kraft::translate(std::env::args_os().collect()) {
         Ok(args) => args,
         Err(text) => {

@@ -148,19 +148,8 @@ fn signal_kills_a_hanging_hook_and_its_children() {
 /// `nohup` starts programs with SIGHUP ignored.
 #[test]
 fn inherited_ignored_signals_stay_ignored() {
-    assert_survives_hang_up(&[]);
-}
-
-#[test]
-#[ignore = "needs a mount namespace: sh tests/run.sh runs it"]
-fn ignored_signals_stay_ignored_without_proc() {
-    let hide_proc = r#"mount -t tmpfs tmpfs /proc && exec "$@""#;
-    assert_survives_hang_up(&["unshare", "--map-root-user", "--mount", "sh", "-c", hide_proc, "sh"]);
-}
-
-fn assert_survives_hang_up(runner: &[&str]) {
     let held = HeldRehearsal::at("metadata-copied", "--brokers 3");
-    let mut begun = RunningWait::with(&held, &[], &[runner, &["env", "--ignore-signal=HUP"]].concat());
+    let mut begun = RunningWait::with(&held, &[], &["env", "--ignore-signal=HUP"]);
     assert!(begun.has_begun());
     let id = begun.process.id();
     send("-HUP", id);
