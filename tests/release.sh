@@ -2,7 +2,8 @@
 # Runs the slices of tests/slices.txt, and remembers on which commit each one has passed. `sh tests/run.sh release`
 # starts it.
 #
-#   sh tests/release.sh            the slices that haven't passed for this version, and the full tier for this commit
+#   sh tests/release.sh            the slices that a release needs, those that have failed for this version, and the
+#                                  full tier for this commit. What has passed doesn't run again
 #   sh tests/release.sh NAME...    these slices, even if they have passed. After a repair, name those that it touches
 #
 # The random tests come first, because they are the most likely to need a change of the binary. The slices with real
@@ -35,6 +36,14 @@ keep_binary() {
 
 passed_on() { # name
     cat "$results/$1.passed" 2>/dev/null || true
+}
+
+failed_slices() {
+    for name in $(sh tests/run.sh slices); do
+        if [ -e "$results/$name.log" ] && [ ! -e "$results/$name.passed" ]; then
+            echo "$name"
+        fi
+    done
 }
 
 # Deletes the results that don't count any more.
@@ -97,7 +106,7 @@ version=$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)
 results=$target/release-results/$version
 commit=$(git describe --always --dirty --exclude '*')
 if [ $# -eq 0 ]; then
-    selected=$(sh tests/run.sh slices | xargs)
+    selected=$({ sh tests/run.sh slices release; failed_slices; } | awk '!seen[$1]++' | xargs)
     tiers=full
 else
     selected=$*

@@ -4,18 +4,18 @@
 #   sh tests/run.sh                 what every change needs
 #   sh tests/run.sh full            what CI runs. It needs root
 #   sh tests/run.sh full PART       one part of it: lints, suite, consumers or kafka
-#   sh tests/run.sh release         all slices of tests/slices.txt, and the full tier. It can resume
+#   sh tests/run.sh release         the full tier, and the slices of tests/slices.txt that a release needs. It can resume
 #   sh tests/run.sh release NAME    one slice, or several
 #   sh tests/run.sh slices          lists the slices
-#   sh tests/run.sh slices random   lists those that take a seed
+#   sh tests/run.sh slices release  lists those that a release needs
 set -eu
 cd "$(dirname "$0")/.."
 
-# The seed of a release, so that a repair doesn't bring new cases. .github/workflows/seeds.yml tries others.
-release_seed=1798867488
+# A repair mustn't bring new cases. .github/workflows/weekly.yml tries other seeds.
+fixed_seed=1798867488
 
-list_slices() { # the first word of their command, or nothing for all
-    awk -v word="${1:-}" '/^[a-z]/ && (word == "" || $3 == word) && !seen[$1]++ { print $1 }' tests/slices.txt
+list_slices() { # release, or nothing for all
+    awk -v only="${1:-}" '/^# Weekly/ && only { exit } /^[a-z]/ && !seen[$1]++ { print $1 }' tests/slices.txt
 }
 
 usage_error() {
@@ -249,7 +249,7 @@ tests() { # test program, its arguments
 
 # For tests/slices.txt.
 random() ( # command
-    export KRAFT_CHECK_TEST_CASES="${KRAFT_CHECK_TEST_CASES:-100}" KRAFT_CHECK_TEST_SEED="${KRAFT_CHECK_TEST_SEED:-$release_seed}"
+    export KRAFT_CHECK_TEST_CASES="${KRAFT_CHECK_TEST_CASES:-100}" KRAFT_CHECK_TEST_SEED="${KRAFT_CHECK_TEST_SEED:-$fixed_seed}"
     echo "KRAFT_CHECK_TEST_SEED=$KRAFT_CHECK_TEST_SEED"
     [ "$1" != sh ] || set -- step "$@"
     "$@"

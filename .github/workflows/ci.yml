@@ -5,6 +5,11 @@ on:
     branches: ["**"]
   pull_request:
   workflow_call:
+    inputs:
+      packaged:
+        description: Whether this run has built the packages, whose binary the tests on real Kafka then use.
+        type: boolean
+        default: false
 
 permissions: {}
 
@@ -22,6 +27,8 @@ jobs:
       - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
         with:
           persist-credentials: false
+      - if: inputs.packaged && matrix.part == 'kafka'
+        uses: ./.github/actions/packaged-binary
       - uses: actions/cache@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
         with:
           path: |

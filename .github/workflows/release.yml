@@ -7,13 +7,31 @@ on:
 permissions: {}
 
 jobs:
-  full:
-    uses: ./.github/workflows/ci.yml
+  weekly:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      actions: read # for the runs of that workflow
+    steps:
+      - name: Require that the last run of the workflow weekly has passed
+        run: |
+          result=$(gh run list --workflow weekly.yml --status completed --limit 1 --json conclusion --jq '.[0].conclusion')
+          [ "$result" = success ] || { echo "::error::Repair the slices that failed, and start the workflow weekly again."; exit 1; }
+        env:
+          GH_REPO: ${{ github.repository }}
+          GH_TOKEN: ${{ github.token }}
+
+  slices:
+    needs: weekly
+    uses: ./.github/workflows/slices.yml
     permissions:
       contents: read
 
-  slices:
-    uses: ./.github/workflows/slices.yml
+  full:
+    needs: slices
+    uses: ./.github/workflows/ci.yml
+    with:
+      packaged: true
     permissions:
       contents: read
 

@@ -1,10 +1,10 @@
-# Runs slices of the release tier, each in a job of its own. The workflows release and seeds call it.
+# Builds the packages, and runs slices with their binary, each in a job of its own. The workflows release and weekly call it.
 name: slices
 on:
   workflow_call:
     inputs:
       seed:
-        description: Runs only the random slices, with this seed instead of that of the release.
+        description: Runs all slices with this seed, instead of those that a release needs.
         type: string
         default: ""
 
@@ -25,13 +25,37 @@ jobs:
       - id: list
         shell: bash
         run: |
-          slices=$(sh tests/run.sh slices "${SEED:+random}" | jq --raw-input --null-input --compact-output '[inputs]')
+          only=release
+          [ -z "$SEED" ] || only=
+          slices=$(sh tests/run.sh slices "$only" | grep -v '^packages-' | jq --raw-input --null-input --compact-output '[inputs]')
           echo "slices=$slices" >>"$GITHUB_OUTPUT"
         env:
           SEED: ${{ inputs.seed }}
 
+  # Without a cache. The release publishes these files, so that users get what was tested.
+  packages:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: read
+    strategy:
+      matrix:
+        slice: [packages-x86_64, packages-aarch64]
+    steps:
+      - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
+        with:
+          persist-credentials: false
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" sh tests/run.sh release "$SLICE"
+        env:
+          SLICE: ${{ matrix.slice }}
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: ${{ matrix.slice }}
+          path: dist/
+          if-no-files-found: error
+
   slice:
-    needs: list
+    needs: [list, packages]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
@@ -44,9 +68,8 @@ jobs:
       - uses: actions/checkout@9c091bb21b7c1c1d1991bb908d89e4e9dddfe3e0 # v7.0.0
         with:
           persist-credentials: false
-      # The packages are built without a cache.
-      - if: ${{ !startsWith(matrix.slice, 'packages-') }}
-        uses: actions/cache/restore@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
+      - uses: ./.github/actions/packaged-binary
+      - uses: actions/cache/restore@0057852bfaa89a56745cba8c7296529d2fc39830 # v4.3.0
         with:
           path: |
             ~/.cache/kraft-check/jars-*
@@ -61,10 +84,3 @@ jobs:
         env:
           SLICE: ${{ matrix.slice }}
           KRAFT_CHECK_TEST_SEED: ${{ inputs.seed }}
-      # The release publishes these files, so that users get what was tested.
-      - if: startsWith(matrix.slice, 'packages-')
-        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
-        with:
-          name: ${{ matrix.slice }}
-          path: dist/
-          if-no-files-found: error

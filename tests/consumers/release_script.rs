@@ -6,10 +6,12 @@ use std::{env, fs, process};
 
 use support::project;
 
-const SLICES: &str = "quick default random tests suite\nslow default tests real_kafka\n";
+const SLICES: &str =
+    "quick default random tests suite\nslow default tests real_kafka\nweekly default tests real_kafka\n";
 
 /// Fails for the slices that the file `broken` names.
 const RUN: &str = r#"
+[ "$*" != 'slices release' ] || exec printf 'quick\nslow\n'
 [ "$1" != slices ] || exec cut -d ' ' -f 1 tests/slices.txt
 name=${2:-$1}
 echo "$name" >>ran
@@ -81,5 +83,10 @@ fn repair_repeats_the_full_tier_and_the_named_slices() {
     write("broken", "quick\n");
     let summary = "quick NOT PASSED".to_owned();
     assert_eq!(release(repository, &["quick"]), (false, "quick".to_owned(), summary));
+
+    write("broken", "weekly\n");
+    assert!(!release(repository, &["weekly"]).0);
+    let (has_passed, ran, _) = release(repository, &[]);
+    assert_eq!((has_passed, ran.as_str()), (false, "quick weekly"));
     fs::remove_dir_all(repository).expect("a directory of this test");
 }

@@ -73,6 +73,9 @@ fn script_lists_every_slice_once() {
             .collect::<Vec<_>>(),
         names
     );
+    let of_release = run_script(&["slices", "release"]).stdout;
+    let of_release = String::from_utf8_lossy(&of_release);
+    assert!(of_release.starts_with("migration\n") && of_release.ends_with("packages-aarch64\n"));
     assert!(read(".github/workflows/slices.yml").contains("sh tests/run.sh slices"));
 }
 

@@ -1,5 +1,5 @@
-# Runs the random slices with a new seed every week. A release only uses its fixed seed.
-name: seeds
+# Runs all slices every week, with a new seed. While its last run has failed, nothing is released.
+name: weekly
 on:
   schedule:
     - cron: "17 3 * * 1"
