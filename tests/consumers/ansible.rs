@@ -180,7 +180,7 @@ fn roll(stage: &str, args: &[&str]) -> (bool, Vec<String>) {
 }
 
 #[test]
-#[ignore = "takes a minute, so only the release tier runs it"]
+#[ignore = "takes a minute, so only a slice runs it"]
 fn role_follows_a_changed_plan_and_stops_at_the_first_failure() {
     let (succeeded, rounds) = roll("brokers-migrated", &[]);
     assert_eq!(rounds, ["restart 1", "restart 3", "restart 2", "restart 4, restart 5"]);

@@ -205,7 +205,7 @@ fn the_next_action_is_right_in_ten_situations() {
 }
 
 #[test]
-#[ignore = "needs Node, so only the release tier runs it"]
+#[ignore = "needs Node, so only a slice runs it"]
 fn the_inspector_drives_all_tools() {
     let held = HeldSimulation::at("broker-2-on-kraft");
     let inspect = |args: &[&str]| {

@@ -20,7 +20,7 @@ const UPGRADES: [(&str, &str); 7] = [
     ("3.9.2", "4.4.0"),
     ("4.0.2", "4.4.0"),
 ];
-/// For each upgrade. Only the release tier tries more.
+/// For each upgrade. Only a slice tries more.
 const FILES: u32 = 1_000;
 
 #[test]

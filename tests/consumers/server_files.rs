@@ -14,7 +14,7 @@ use kraft_check::report::FindingStatus;
 use support::mutations::{add_value, change, refusals};
 use support::random::{cases, seed};
 
-/// For each release. Only the release tier tries more.
+/// For each release. Only a slice tries more.
 const FILES: u32 = 3_000;
 
 const COMMON: &str = "log.dirs=/data/1,/data/2\nnum.io.threads=8\nlog.retention.hours=168\ncompression.type=producer\n\

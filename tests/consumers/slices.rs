@@ -1,4 +1,4 @@
-//! The full tier runs the tests that aren't ignored, and the slices of the release tier run the others.
+//! The full tier runs the tests that aren't ignored, and the slices run the others.
 
 use support::slices::unsliced_tests;
 

@@ -42,7 +42,7 @@ fn fixed_seeds_keep_the_promises() {
 }
 
 #[test]
-#[ignore = "takes five minutes for each seed, so only the release tier runs it"]
+#[ignore = "takes five minutes for each seed, so only a slice runs it"]
 fn random_seeds_keep_the_promises() {
     explore_at_random(
         |seed, steps, history| explore_cluster(Layout::choose, seed, steps, history),
@@ -51,7 +51,7 @@ fn random_seeds_keep_the_promises() {
 }
 
 #[test]
-#[ignore = "needs root, and takes ten minutes for each seed, so only the release tier runs it"]
+#[ignore = "needs root, and takes ten minutes for each seed, so only a slice runs it"]
 fn rough_migrations_keep_the_promises() {
     network::isolated(&[KAFKA, past::KAFKA_2], || {
         explore_at_random(
@@ -62,13 +62,13 @@ fn rough_migrations_keep_the_promises() {
 }
 
 #[test]
-#[ignore = "takes five minutes for each seed, so only the release tier runs it"]
+#[ignore = "takes five minutes for each seed, so only a slice runs it"]
 fn careless_operators_are_rescued() {
     explore_at_random(stories::tell, 3);
 }
 
 #[test]
-#[ignore = "takes five minutes for each seed, so only the release tier runs it"]
+#[ignore = "takes five minutes for each seed, so only a slice runs it"]
 fn outages_show_their_impact() {
     explore_at_random(outages::endure, 3);
 }

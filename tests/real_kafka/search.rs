@@ -112,19 +112,19 @@ fn search(release: &'static str) {
 }
 
 #[test]
-#[ignore = "needs many starts, so only the release tier runs it"]
+#[ignore = "needs many starts, so only a slice runs it"]
 fn kafka_3_7() {
     search("3.7.1");
 }
 
 #[test]
-#[ignore = "needs many starts, so only the release tier runs it"]
+#[ignore = "needs many starts, so only a slice runs it"]
 fn kafka_3_9() {
     search(KAFKA);
 }
 
 #[test]
-#[ignore = "needs many starts, so only the release tier runs it"]
+#[ignore = "needs many starts, so only a slice runs it"]
 fn kafka_4() {
     search("4.4.0");
 }

@@ -33,7 +33,7 @@ const WITHOUT_TRUSTSTORE: (i32, &str) = (2, "the file has no truststore");
 
 /// A mistake is a line, or `-PREFIX` for the lines that are missing. Several are separated by ` + `.
 #[test]
-#[ignore = "asks about 60 times, so only the release tier runs it"]
+#[ignore = "asks about 60 times, so only a slice runs it"]
 fn every_mistake_of_a_migration_closes_the_gate_before_the_restart() {
     let mut bench = Bench::on_zookeeper(Login::Tls);
     set_up_controller(&mut bench);
@@ -202,7 +202,7 @@ fn move_to_kraft(bench: &mut Bench) {
 
 /// V6, and a directory that was formatted during the migration.
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn rollback_tries_its_files_and_finds_a_formatted_directory() {
     let mut bench = Bench::on_zookeeper(Login::None);
     let original = bench.file(1);
@@ -238,7 +238,7 @@ fn rollback_tries_its_files_and_finds_a_formatted_directory() {
 
 /// V11: the running release accepts the line, and the next one exits.
 #[test]
-#[ignore = "needs two clusters of its own, so only the release tier runs it"]
+#[ignore = "needs two clusters of its own, so only a slice runs it"]
 fn line_that_only_the_next_release_refuses_closes_the_upgrade() {
     for (running, next, line) in [
         ("3.7.2", "3.9.0", "listeners=CONTROLLER://0.0.0.0:PORT"),
@@ -263,7 +263,7 @@ fn line_that_only_the_next_release_refuses_closes_the_upgrade() {
 
 /// V8: the file is the printed one, with the lines that its cautions ask for.
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn printed_file_of_the_controllers_works_with_scram_brokers() {
     const GATE: &str = "quorum-provisioned";
     let mut bench = Bench::on_zookeeper(Login::Scram);

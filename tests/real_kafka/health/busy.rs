@@ -24,7 +24,7 @@ const PARTITIONS: usize = 10;
 const ROUNDS: usize = 25;
 
 #[test]
-#[ignore = "takes ten minutes, so only the release tier runs it"]
+#[ignore = "takes ten minutes, so only a slice runs it"]
 fn deleted_topics_change_no_answer() {
     let shape = Shape { brokers: 3, ..SMALLEST };
     let mut cluster = Cluster::start(&Distribution::fetch(KAFKA), shape);
@@ -91,13 +91,13 @@ const COMMITS: i64 = 6_000;
 const LONGEST_LOAD: Duration = Duration::from_mins(10);
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn slow_load_holds_back_the_next_restart_on_kafka_3() {
     restart_coordinator(Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &[1, 2], SLOW_LOAD));
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn slow_load_holds_back_the_next_restart_on_kafka_4() {
     let kafka = Distribution::fetch("4.4.0");
     restart_coordinator(Lab::with_lines(&kafka, &[1, 2], &[9], Quorum::Static, |_| {

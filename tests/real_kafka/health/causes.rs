@@ -16,7 +16,7 @@ use crate::harness::{ask, binary};
 const TWIN: i32 = 11;
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn second_process_with_the_id_of_a_broker_is_named() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &[1], &[3001], Quorum::Static);
     lab.create_topics(&[("orders".to_owned(), vec![vec![1]], None)]);
@@ -44,7 +44,7 @@ fn second_process_with_the_id_of_a_broker_is_named() {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn mcp_names_the_rate_that_holds_a_reassignment_back() {
     let lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &[1, 2], "");
     lab.create_topics(&[("orders".to_owned(), vec![vec![1]], None)]);

@@ -66,7 +66,7 @@ fn format_again(rescuer: &mut Rescuer) {
 }
 
 #[test]
-#[ignore = "restarts a node for each mistake, so only the release tier runs it"]
+#[ignore = "restarts a node for each mistake, so only a slice runs it"]
 fn controller_with_a_wrong_file_or_disk() {
     let (mut rescuer, good) = planned("");
     rescuer.bench.lab.paste(
@@ -102,7 +102,7 @@ fn controller_with_a_wrong_file_or_disk() {
 }
 
 #[test]
-#[ignore = "restarts a node for each mistake, so only the release tier runs it"]
+#[ignore = "restarts a node for each mistake, so only a slice runs it"]
 fn broker_with_a_wrong_file_for_migration_mode() {
     let mut rescuer = provisioned();
     let good = rescuer.bench.next_file("brokers-in-migration", 1);
@@ -152,7 +152,7 @@ fn broker_with_a_wrong_file_for_migration_mode() {
 }
 
 #[test]
-#[ignore = "restarts a node for each mistake, so only the release tier runs it"]
+#[ignore = "restarts a node for each mistake, so only a slice runs it"]
 fn broker_with_a_wrong_file_for_kraft() {
     let mut rescuer = migrated();
     let in_migration = rescuer.bench.file(1);
@@ -188,7 +188,7 @@ fn broker_with_a_wrong_file_for_kraft() {
 }
 
 #[test]
-#[ignore = "restarts a node for each mistake, so only the release tier runs it"]
+#[ignore = "restarts a node for each mistake, so only a slice runs it"]
 fn broker_with_a_wrong_listener_plug_in_or_disk() {
     let mut rescuer = migrated();
     let good = rescuer.bench.next_file("brokers-migrated", 1);
@@ -246,7 +246,7 @@ fn broker_with_a_wrong_listener_plug_in_or_disk() {
 }
 
 #[test]
-#[ignore = "restarts a node for each mistake, so only the release tier runs it"]
+#[ignore = "restarts a node for each mistake, so only a slice runs it"]
 fn finalization_with_wrong_files() {
     let mut rescuer = provisioned();
     let original = rescuer.bench.file(1);
@@ -292,7 +292,7 @@ fn finalization_with_wrong_files() {
 }
 
 #[test]
-#[ignore = "restarts a node for each mistake, so only the release tier runs it"]
+#[ignore = "restarts a node for each mistake, so only a slice runs it"]
 fn passwords_that_only_zookeeper_has() {
     let (mut rescuer, good) = planned("password.encoder.secret=hushhush");
     let lab = &mut rescuer.bench.lab;
@@ -341,7 +341,7 @@ fn passwords_that_only_zookeeper_has() {
 }
 
 #[test]
-#[ignore = "restarts a node for each mistake, so only the release tier runs it"]
+#[ignore = "restarts a node for each mistake, so only a slice runs it"]
 fn empty_znode_and_a_disk_that_was_formatted_for_kraft() {
     let (mut rescuer, good) = planned("");
     let original = rescuer.bench.file(1);
@@ -379,7 +379,7 @@ fn empty_znode_and_a_disk_that_was_formatted_for_kraft() {
 }
 
 #[test]
-#[ignore = "restarts a node for each mistake, so only the release tier runs it"]
+#[ignore = "restarts a node for each mistake, so only a slice runs it"]
 fn new_broker_without_the_flag_and_a_power_failure() {
     let mut rescuer = provisioned();
     let original = rescuer.bench.file(1);
@@ -427,7 +427,7 @@ fn new_broker_without_the_flag_and_a_power_failure() {
 
 /// Nothing is left to compare the file with, and all brokers would exit after the restart.
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn file_that_was_edited_in_place_keeps_the_super_user_of_the_nodes() {
     let mut rescuer = migrated();
     for id in [1, 2] {

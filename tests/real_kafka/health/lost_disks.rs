@@ -15,7 +15,7 @@ const BROKERS: [i32; 3] = [1, 2, 3];
 const TOPICS: [(&str, &[i32]); 2] = [("pair", &[3, 2]), ("trio", &[3, 1, 2])];
 
 #[test]
-#[ignore = "a fixed seed of the explorer covers two replicas, so only the release tier runs it"]
+#[ignore = "a fixed seed of the explorer covers two replicas, so only a slice runs it"]
 fn lost_disk_on_zookeeper_keeps_the_other_copies() {
     let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
     let kept = lose_last_replica(&mut lab);
@@ -40,7 +40,7 @@ fn lost_disk_on_kafka_3_keeps_the_other_copies() {
 
 /// Broker 1 has the longest copy, but most of it is a tail that no other broker got while it led.
 #[test]
-#[ignore = "the suite covers the choice, so only the release tier runs it"]
+#[ignore = "the suite covers the choice, so only a slice runs it"]
 fn newest_copy_wins_over_the_longest() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &BROKERS, &[9], Quorum::Static);
     lab.create_topics(&[("trio".to_owned(), vec![vec![1, 3, 2]], None)]);
@@ -89,7 +89,7 @@ fn newest_copy_wins_over_the_longest() {
 
 /// Kafka 4.4 has eligible leader replicas, so the ISR of these partitions is empty.
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn lost_disk_of_a_combined_node_on_kafka_4_keeps_the_other_copies() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &BROKERS, &[3, 8, 9], Quorum::Static);
     let kept = lose_last_replica(&mut lab);

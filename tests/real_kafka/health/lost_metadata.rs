@@ -13,7 +13,7 @@ const RECORDS: u32 = 100;
 const METADATA: &str = "data/__cluster_metadata-0";
 
 #[test]
-#[ignore = "takes two minutes, so only the release tier runs it"]
+#[ignore = "takes two minutes, so only a slice runs it"]
 fn lost_metadata_is_reported_and_restored_from_a_broker() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::born_in_kraft(

@@ -17,7 +17,7 @@ const LARGE_TOPICS: usize = 12;
 const PARTITIONS: usize = 1_000;
 
 #[test]
-#[ignore = "a broker with 12,000 partitions, so only the release tier runs it"]
+#[ignore = "a broker with 12,000 partitions, so only a slice runs it"]
 fn pager_counts_every_offline_partition() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::born_in_kraft(&kafka, Shape { brokers: 2, ..SMALLEST });

@@ -95,7 +95,7 @@ fn advertised(lab: &Lab, id: i32) -> String {
 }
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn wrong_addresses_get_their_cause() {
     isolated(&[KAFKA], || {
         let mut lab = named_cluster();
@@ -167,7 +167,7 @@ fn wrong_addresses_get_their_cause() {
 }
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn firewalls_and_dns_of_a_zookeeper_cluster() {
     isolated(&[KAFKA], || {
         let lab = named_cluster();
@@ -258,7 +258,7 @@ fn serve_dns(delay: Duration) {
 }
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn cuts_around_the_controllers() {
     isolated(&[KAFKA], || {
         let mut cluster = TwoBrokers::in_dual_write("networks", &CONTROLLERS);
@@ -319,7 +319,7 @@ fn recover(lab: &Lab) -> [i32; 3] {
 }
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn rollback_ends_although_the_controller_has_lost_a_broker() {
     isolated(&[KAFKA], || {
         let mut cluster = TwoBrokers::in_dual_write("lost-broker", &[CONTROLLER]);

@@ -31,7 +31,7 @@ const ATTEMPTS: usize = 3;
 const AT_ONCE: usize = 4;
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn every_phase_of_a_migration_is_healthy() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::start(

@@ -18,7 +18,7 @@ const PARTITIONS: i32 = 500;
 const ELECTIONS: usize = 6;
 
 #[test]
-#[ignore = "many elections, so only the release tier runs it"]
+#[ignore = "many elections, so only a slice runs it"]
 fn lost_controller_metadata_is_detected() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::born_in_kraft(

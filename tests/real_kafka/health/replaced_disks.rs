@@ -48,7 +48,7 @@ fn assert_whole(lab: &Lab, records: i64) {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn half_copied_disk_of_the_last_replica_doesnt_start() {
     let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
     lab.create_topics(&[(TOPIC.to_owned(), vec![vec![2, 1]], None)]);
@@ -75,7 +75,7 @@ fn half_copied_disk_of_the_last_replica_doesnt_start() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn new_disks_and_lost_files_are_repaired_during_the_migration() {
     let mut cluster = TwoBrokers::on_zookeeper("replaced-disks");
     cluster.create_topic(TOPIC);
@@ -108,7 +108,7 @@ fn new_disks_and_lost_files_are_repaired_during_the_migration() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn voter_of_a_dynamic_quorum_gets_its_directory_id_back() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &[1], &[7, 8, 9], Quorum::Dynamic);
     lab.until("health", 0);

@@ -64,7 +64,7 @@ fn combined_node_in_a_container_gets_an_answer_that_helps() {
 
 /// With the migration flag, this controller would exit (KAFKA-20839).
 #[test]
-#[ignore = "needs a further release, so only the release tier runs it"]
+#[ignore = "needs a further release, so only a slice runs it"]
 fn cluster_from_kafka_3_2_is_not_taken_for_a_migration() {
     let mut lab = Lab::new(&Distribution::fetch("3.2.3"));
     let [broker, controller] = [(); 2].map(|()| lab.ports.take_local());

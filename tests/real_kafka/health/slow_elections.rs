@@ -19,7 +19,7 @@ const ELECTIONS: usize = 6;
 const PAUSE: Duration = Duration::from_millis(150);
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn an_election_never_blocks_health() {
     isolated(&[KAFKA], || {
         let mut cluster = with_distant_controllers();

@@ -28,7 +28,7 @@ const COMMANDS: [&str; 12] = [
 ];
 
 #[test]
-#[ignore = "takes three minutes, so only the release tier runs it"]
+#[ignore = "takes three minutes, so only a slice runs it"]
 fn asking_never_blocks_a_broker_without_zookeeper() {
     let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 3, &BROKERS, "");
     lab.create_topics(&[("pair".to_owned(), vec![vec![1, 2], vec![2, 1]], Some(2))]);

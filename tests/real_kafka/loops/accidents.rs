@@ -98,7 +98,7 @@ fn dry_run_finds_each_mistake(site: &Site) {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn no_restart_begins_after_a_cancellation() {
     Site::with_producer(ONE_CONTROLLER, |site| {
         let files = site.files();
@@ -194,7 +194,7 @@ fn diagnose_a_node_that_stays_down(site: &Site) {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn second_operator_restarts_nothing() {
     Site::with_producer(USUAL, |site| {
         site.run(JOIN).ended(0, &BROKERS);
@@ -217,7 +217,7 @@ fn second_operator_restarts_nothing() {
 
 /// The brokers never move their leaders back by themselves.
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn plain_command_waits_for_the_leaders_and_continues() {
     Site::with_producer(ONE_CONTROLLER, |site| {
         crate::loops::role::allow_every_command(site);

@@ -19,7 +19,7 @@ const POLL: Duration = Duration::from_millis(250);
 const PATIENCE: Duration = Duration::from_mins(1);
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn playbook_migrates_two_brokers_at_once() {
     let layout = Layout {
         brokers: &BROKERS,

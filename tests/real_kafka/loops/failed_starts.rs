@@ -47,7 +47,7 @@ fn play(step: &str) -> String {
 
 /// The start of the last broker begins the metadata migration, and that of the first controller can finalize it.
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn playbook_of_the_manual_continues_in_each_step() {
     Site::with_producer(USUAL, |site| {
         set_up_plays(site);
@@ -65,7 +65,7 @@ fn playbook_of_the_manual_continues_in_each_step() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn loop_continues_in_each_step() {
     Site::with_producer(USUAL, |site| {
         let mut positions = [0, 2, 1].into_iter();
@@ -93,7 +93,7 @@ fn loop_continues_in_each_step() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn rollback_continues_and_outdates_the_soak_snapshot() {
     Site::with_producer(ONE_CONTROLLER, |site| {
         let roll = |step: &str| format!(r#"ROLL_WATCH=0 roll.sh {step} "$restart""#);
@@ -115,7 +115,7 @@ fn rollback_continues_and_outdates_the_soak_snapshot() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn role_continues_with_and_without_serial() {
     Site::with_producer(USUAL, |site| {
         set_up_plays(site);
@@ -134,7 +134,7 @@ fn role_continues_with_and_without_serial() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn template_and_sidecar_continue() {
     Site::with_producer(USUAL, |site| {
         let lines = other_lines(site);
@@ -167,7 +167,7 @@ fn template_and_sidecar_continue() {
 
 /// The procedure stops the broker before it changes the file, and a crash leaves its session in ZooKeeper.
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn killed_broker_takes_its_step_after_the_end_of_its_session() {
     Site::with_client(USUAL, |site, _| {
         site.until("gate brokers-in-migration", 0);

@@ -28,7 +28,7 @@ const JOIN: &str = r#"ROLL_WATCH=0 roll.sh brokers-in-migration "$restart""#;
 const ACCEPT: &str = "--accept restart-stops-one-node";
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn restart_through_an_init_script_leaves_no_node_down() {
     Site::with_producer(SHARED, |site| {
         set_up_role(site);

@@ -20,7 +20,7 @@ pub(super) fn of_manual(heading: &str) -> String {
 }
 
 #[test]
-#[ignore = "two further migrations, so only the release tier runs it"]
+#[ignore = "two further migrations, so only a slice runs it"]
 fn commands_work_with_sasl_ssl_acls_and_an_ensemble() {
     let layout = Layout {
         zookeepers: 3,
@@ -31,7 +31,7 @@ fn commands_work_with_sasl_ssl_acls_and_an_ensemble() {
 }
 
 #[test]
-#[ignore = "two further migrations, so only the release tier runs it"]
+#[ignore = "two further migrations, so only a slice runs it"]
 fn commands_continue_after_a_kill() {
     Site::with_producer(USUAL, |site| go_there_and_back_again(site, run_with_kill));
 }

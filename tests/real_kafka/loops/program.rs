@@ -11,7 +11,7 @@ use crate::harness::site::{ONE_CONTROLLER, OPERATOR, Outcome, Site, file, host, 
 use crate::loops::role::allow_every_command;
 
 #[test]
-#[ignore = "needs 18 restarts, so only the release tier runs it"]
+#[ignore = "needs 18 restarts, so only a slice runs it"]
 fn program_without_knowledge_of_kafka_goes_there_and_back_again() {
     network::isolated(&[KAFKA], || {
         let hosts = Hosts::boot(&ONE_CONTROLLER.hosts(), &Distribution::fetch(KAFKA));

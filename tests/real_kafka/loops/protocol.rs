@@ -11,7 +11,7 @@ const PROTOCOL: &str = "inter.broker.protocol.version";
 const LOOP: &str = r#"roll.sh 'upgrade 3.9' "$restart""#;
 
 #[test]
-#[ignore = "a further cluster with hosts, so only the release tier runs it"]
+#[ignore = "a further cluster with hosts, so only a slice runs it"]
 fn loop_and_role_raise_the_protocol() {
     network::isolated(&[KAFKA], || {
         let hosts = Hosts::boot(&ONE_CONTROLLER.hosts(), &Distribution::fetch(KAFKA));

@@ -47,7 +47,7 @@ pub(crate) fn of_playbook(end: &str) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn role_takes_its_order_from_the_gate() {
     Site::with_producer(USUAL, |site| {
         set_up_role(site);

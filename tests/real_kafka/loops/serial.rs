@@ -107,25 +107,25 @@ fn migrate_with_leader_at(position: usize, playbook: &str) {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn playbook_of_the_manual_finalizes_with_the_active_controller_first() {
     migrate_with_leader_at(0, &with_draft());
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn role_finalizes_with_the_active_controller_in_the_middle() {
     migrate_with_leader_at(1, WITH_ROLE);
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn playbook_that_edits_in_place_finalizes_with_the_active_controller_last() {
     migrate_with_leader_at(2, &in_place());
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn playbook_and_role_work_on_hosts_with_python_2_7_and_3_6() {
     Site::with_producer(USUAL, |site| {
         let program = python("ansible-2.16", "requirements-ansible-2.16.txt").join("ansible-playbook");

@@ -11,7 +11,7 @@ const JOIN: &str = r#"ROLL_WATCH=0 roll.sh brokers-in-migration "$restart""#;
 const STOP_SCRIPT: &str = "#!/bin/sh\npkill -f ' kafka[.]Kafka '\n";
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn restart_stops_one_node_and_keeps_its_file_readable() {
     Site::with_producer(SHARED, |site| {
         set_up_role(site);

@@ -16,7 +16,7 @@ pub(super) fn on_shared_hosts(site: &Site, command: &str) -> Outcome {
 }
 
 #[test]
-#[ignore = "two further migrations, so only the release tier runs it"]
+#[ignore = "two further migrations, so only a slice runs it"]
 fn shared_hosts_migrate_roll_back_with_a_dead_broker_and_clean_up() {
     Site::with_client(SHARED, |site, client| {
         let dependency = "[Unit]\nRequires=zookeeper.service\nAfter=zookeeper.service\n";

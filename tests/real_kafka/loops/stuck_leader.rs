@@ -18,7 +18,7 @@ const STEP: &str = "brokers-in-migration";
 const FOLLOWER: i32 = 3;
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn script_continues_after_the_printed_restart() {
     Site::with_producer(ONE_CONTROLLER, |site| {
         let is_slow = Arc::new(AtomicBool::new(false));

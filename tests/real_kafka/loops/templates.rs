@@ -75,7 +75,7 @@ pub(super) fn prepare_play(site: &Site, stage: &str, lines: &OtherLines) -> Stri
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn ansible_template_migrates_and_refuses_mistakes() {
     Site::with_producer(USUAL, |site| {
         let mut lines = other_lines(site);
@@ -163,7 +163,7 @@ fn assert_refused(site: &Site, id: i32, stage: &str, lines: &OtherLines, reason:
 }
 
 #[test]
-#[ignore = "needs Puppet, so only the release tier runs it"]
+#[ignore = "needs Puppet, so only a slice runs it"]
 fn puppet_agents_take_turns_and_refuse_mistakes() {
     on_path("puppet");
     Site::with_producer(USUAL, |site| {

@@ -20,7 +20,7 @@ const PROTOCOL: &str = "inter.broker.protocol.version";
 const SETTINGS: &str = "kafka-configs.sh --describe --all --broker 3";
 
 #[test]
-#[ignore = "needs 16 restarts, so only the release tier runs it"]
+#[ignore = "needs 16 restarts, so only a slice runs it"]
 fn play_of_the_manual_leads_from_kafka_3_6_to_4_4() {
     network::isolated(&RELEASES, || {
         let [old, bridge, new] = RELEASES.map(Distribution::fetch);

@@ -18,7 +18,7 @@ const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 type Addresses = BTreeMap<i32, SocketAddr>;
 
 #[test]
-#[ignore = "restarts each node several times, so only the release tier runs it"]
+#[ignore = "restarts each node several times, so only a slice runs it"]
 fn controllers_move_to_new_addresses() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(RELEASE), &[1], &CONTROLLERS, Quorum::Dynamic);
     lab.create_topics(&[("orders".to_owned(), vec![vec![1]], None)]);
@@ -57,7 +57,7 @@ fn controllers_move_to_new_addresses() {
 
 /// To move a single controller, an operator adds a second one, and removes the first.
 #[test]
-#[ignore = "a further quorum, so only the release tier runs it"]
+#[ignore = "a further quorum, so only a slice runs it"]
 fn one_of_two_voters_leaves_after_the_broker_knows_the_other() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(RELEASE), &[1], &[7, 8], Quorum::Dynamic);
     for id in [1, 8] {
@@ -104,7 +104,7 @@ fn only_controller_is_called_down_without_its_id() {
 }
 
 #[test]
-#[ignore = "a further quorum, so only the release tier runs it"]
+#[ignore = "a further quorum, so only a slice runs it"]
 fn standalone_nodes_become_one_quorum() {
     let nodes = [1, 2, 3];
     let mut lab = Lab::on_kraft(&Distribution::fetch(RELEASE), &nodes, &nodes, Quorum::Dynamic);

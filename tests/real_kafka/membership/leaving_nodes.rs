@@ -9,7 +9,7 @@ use crate::harness::operator::{self, Action};
 const COMBINED: [i32; 3] = [1, 2, 3];
 
 #[test]
-#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
+#[ignore = "takes minutes and isn't about the migration, so only a slice runs it"]
 fn combined_nodes_of_kafka_4_follow_the_printed_steps() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.4.0"), &COMBINED, &COMBINED, Quorum::Static);
     make_dynamic(&mut lab);
@@ -17,7 +17,7 @@ fn combined_nodes_of_kafka_4_follow_the_printed_steps() {
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn combined_nodes_of_kafka_3_follow_the_printed_steps() {
     add_replace_and_remove(&mut Lab::on_kraft(
         &Distribution::fetch(KAFKA),
@@ -114,7 +114,7 @@ fn add_replace_and_remove(lab: &mut Lab) {
 }
 
 #[test]
-#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
+#[ignore = "takes minutes and isn't about the migration, so only a slice runs it"]
 fn dead_nodes_leave_without_waiting_for_each_other() {
     let mut lab = Lab::on_kraft(
         &Distribution::fetch("4.4.0"),

@@ -142,7 +142,7 @@ fn assert_no_throttle(lab: &Lab, broker: i32) {
 }
 
 #[test]
-#[ignore = "needs small disks, so only the release tier runs it"]
+#[ignore = "needs small disks, so only a slice runs it"]
 fn replicas_only_move_to_disks_with_room() {
     with_own_mounts(|folder| {
         let first = small_disk(folder, "first");
@@ -227,7 +227,7 @@ fn replicas_only_move_to_disks_with_room() {
 }
 
 #[test]
-#[ignore = "needs a small disk, so only the release tier runs it"]
+#[ignore = "needs a small disk, so only a slice runs it"]
 fn full_disk_is_named_before_and_after_the_broker_exits() {
     with_own_mounts(|folder| {
         let disk = small_disk(folder, "disk");
@@ -258,7 +258,7 @@ fn full_disk_is_named_before_and_after_the_broker_exits() {
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn two_brokers_leave_although_one_is_dead() {
     let mut lab = Lab::on_kraft(&Distribution::fetch("4.3.1"), &[1, 2, 3, 4], &[1], Quorum::Static);
     create(&lab, "orders", &[&[4, 3], &[1, 2]]);
@@ -286,7 +286,7 @@ fn two_brokers_leave_although_one_is_dead() {
 }
 
 #[test]
-#[ignore = "waits for a throttled replica, so only the release tier runs it"]
+#[ignore = "waits for a throttled replica, so only a slice runs it"]
 fn leftover_throttle_is_named_before_and_after_a_restart() {
     let rack = |id| format!("broker.rack={}\n", id % 2);
     let mut lab = Lab::with_lines(&Distribution::fetch(KAFKA), &[1, 2, 3, 4], &[1], Quorum::Static, rack);
@@ -316,7 +316,7 @@ fn leftover_throttle_is_named_before_and_after_a_restart() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn broker_leaves_once_the_others_run_kraft() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::migrating(&kafka, Shape { brokers: 3, ..SMALLEST });
@@ -364,13 +364,13 @@ fn broker_leaves_once_the_others_run_kraft() {
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn kafka_2_moves_replicas_with_its_own_tools() {
     move_replicas_on_kafka_2("2.8.2");
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn tools_before_kafka_2_6_get_the_address_of_zookeeper() {
     move_replicas_on_kafka_2("2.5.1");
 }

@@ -15,7 +15,7 @@ const PATIENCE: Duration = Duration::from_mins(1);
 
 /// A static quorum becomes dynamic, and then each of its controllers gets a new disk, while a producer is running.
 #[test]
-#[ignore = "takes three minutes, so only the release tier runs it"]
+#[ignore = "takes three minutes, so only a slice runs it"]
 fn advice_followed_literally_replaces_every_controller() {
     let kafka = Distribution::fetch("4.4.0");
     let mut cluster = Cluster::born_in_kraft(

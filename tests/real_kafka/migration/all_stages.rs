@@ -112,7 +112,7 @@ const WHOLE_WAY_BLIND: &[[Verdict; 4]] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn migration_with_three_brokers_and_three_controllers() {
     let kafka = Distribution::fetch(KAFKA);
     let walk = PhaseTable::along("forward", WHOLE_WAY, whole)

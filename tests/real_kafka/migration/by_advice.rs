@@ -96,7 +96,7 @@ fn advice_followed_literally_finalizes_the_migration() {
 /// Migrates to KRaft, and goes back with the actions of `gate rollback` alone. One script stops the controllers and
 /// deletes the znodes. Before that, a broker gets a new disk.
 #[test]
-#[ignore = "the full tier has another real rollback, so only the release tier runs it"]
+#[ignore = "the full tier has another real rollback, so only a slice runs it"]
 fn advice_followed_literally_goes_back_to_zookeeper() {
     let kafka = Distribution::fetch(KAFKA);
     let shape = Shape {
@@ -176,7 +176,7 @@ fn advice_followed_literally_goes_back_to_zookeeper() {
 
 /// Without a controller, Kafka can't migrate the metadata while a broker restarts.
 #[test]
-#[ignore = "the full tier has another real rollback, so only the release tier runs it"]
+#[ignore = "the full tier has another real rollback, so only a slice runs it"]
 fn advice_rolls_back_before_the_metadata_migration() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::start(

@@ -96,7 +96,7 @@ fn kraft_files(bench: &mut Bench) -> [String; 2] {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn stopped_broker_keeps_its_records_when_it_leaves_zookeeper() {
     let mut bench = with_old_retention_in_kraft(FOREVER);
     let mut repairs = Vec::new();
@@ -118,7 +118,7 @@ fn stopped_broker_keeps_its_records_when_it_leaves_zookeeper() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn retention_that_zookeeper_has_lost_does_not_come_back() {
     let mut bench = with_old_retention_in_kraft(None);
     let mut repairs = Vec::new();
@@ -131,7 +131,7 @@ fn retention_that_zookeeper_has_lost_does_not_come_back() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn restart_of_the_active_controller_keeps_the_records() {
     let mut bench = with_old_retention_in_kraft(FOREVER);
     let file = bench.file(CONTROLLER);
@@ -143,7 +143,7 @@ fn restart_of_the_active_controller_keeps_the_records() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn only_gate_finalized_starts_a_controller_that_would_finalize() {
     let mut bench = Bench::on_zookeeper(Login::None);
     fill(&bench);
@@ -193,19 +193,19 @@ fn come_back_after_power_cut(mut bench: Bench) {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn brokers_that_began_with_kraft_start_after_a_power_cut() {
     come_back_after_power_cut(Bench::on_kraft(KAFKA, Login::None));
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn brokers_on_zookeeper_start_after_a_power_cut() {
     come_back_after_power_cut(Bench::on_zookeeper(Login::None));
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn rollback_keeps_topics_from_being_deleted() {
     const FORBIDDEN: &str = "delete.topic.enable=false";
     let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, FORBIDDEN);
@@ -231,7 +231,7 @@ fn rollback_keeps_topics_from_being_deleted() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn protocol_doesnt_rise_because_its_line_is_gone() {
     const PROTOCOL: &str = "inter.broker.protocol.version=3.6";
     let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, PROTOCOL);

@@ -82,7 +82,7 @@ fn gates_report_all_wrong_settings_at_once() {
 
 /// Before each step, while a producer writes as fast as it can.
 #[test]
-#[ignore = "takes three minutes, so only the release tier runs it"]
+#[ignore = "takes three minutes, so only a slice runs it"]
 fn gates_stay_open_under_load() {
     let kafka = Distribution::fetch(KAFKA);
     let shape = Shape {

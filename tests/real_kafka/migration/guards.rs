@@ -149,7 +149,7 @@ const NEVER_FLAGGED: &[Expected] = &[Expected {
 }];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn quorum_first_started_without_migration_flag_blocks() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("never-flagged", NEVER_FLAGGED, by_id);
@@ -180,7 +180,7 @@ const EARLIER_ATTEMPT: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn quorum_left_over_from_an_earlier_attempt_blocks() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("earlier-attempt", EARLIER_ATTEMPT, whole);

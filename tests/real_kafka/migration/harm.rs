@@ -84,7 +84,7 @@ fn finalize(bench: &mut Bench) {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn file_that_deletes_records_needs_an_acceptance() {
     let mut bench = Bench::on_zookeeper(Login::None);
     fill(&bench);
@@ -102,7 +102,7 @@ fn file_that_deletes_records_needs_an_acceptance() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn brokers_that_keep_the_flag_finish_with_one_acceptance() {
     let mut bench = Bench::on_zookeeper(Login::None);
     fill(&bench);
@@ -124,7 +124,7 @@ fn brokers_that_keep_the_flag_finish_with_one_acceptance() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn file_that_widens_access_needs_an_acceptance() {
     let mut bench = Bench::on_zookeeper(Login::Tls);
     fill(&bench);
@@ -155,7 +155,7 @@ fn file_that_widens_access_needs_an_acceptance() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn backup_shows_the_super_users_of_a_file_that_was_edited_in_place() {
     let mut bench = Bench::on_zookeeper(Login::Tls);
     let (file, before) = (bench.lab.file(1).display().to_string(), bench.file(1));
@@ -210,7 +210,7 @@ fn backup_shows_the_super_users_of_a_file_that_was_edited_in_place() {
 }
 
 #[test]
-#[ignore = "needs a firewall, so only the release tier runs it"]
+#[ignore = "needs a firewall, so only a slice runs it"]
 fn metadata_migration_needs_a_zookeeper_that_was_read() {
     network::isolated(&[KAFKA], || {
         let mut cluster = TwoBrokers::on_zookeeper("hidden-zookeeper");
@@ -257,7 +257,7 @@ fn metadata_migration_needs_a_zookeeper_that_was_read() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn users_that_changed_only_in_zookeeper_need_an_acceptance() {
     let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "zookeeper.set.acl=true");
     let jaas = lab.folder().join("jaas.conf");
@@ -319,7 +319,7 @@ fn users_that_changed_only_in_zookeeper_need_an_acceptance() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn finalization_needs_a_soak_period() {
     let mut bench = Bench::on_zookeeper(Login::None);
     fill(&bench);
@@ -359,7 +359,7 @@ fn finalization_needs_a_soak_period() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn temporary_metadata_moves_before_the_finalization() {
     let mut bench = Bench::on_zookeeper(Login::None);
     fill(&bench);

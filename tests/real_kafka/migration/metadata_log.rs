@@ -137,7 +137,7 @@ fn grow_metadata_log(cluster: &Cluster, leader: i32, bytes: usize) {
 const ON_KRAFT: [Verdict; 4] = [Complete, Complete, Complete, NotYet];
 
 #[test]
-#[ignore = "takes minutes, so only the release tier runs it"]
+#[ignore = "takes minutes, so only a slice runs it"]
 fn leader_changes_during_log_reads_never_block_a_stage() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::migrating(
@@ -226,7 +226,7 @@ const REGISTERED: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "takes minutes, so only the release tier runs it"]
+#[ignore = "takes minutes, so only a slice runs it"]
 fn dead_and_unregistered_brokers_are_read_from_a_snapshot() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("registered", REGISTERED, by_one_address);

@@ -27,7 +27,7 @@ const LEFTOVER_FLAG: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn leftover_migration_flag_on_a_kraft_broker_is_reported() {
     let mut walk = PhaseTable::along("leftover-flag", LEFTOVER_FLAG, whole);
     let mut cluster = Cluster::migrating(&Distribution::fetch(KAFKA), SMALLEST);
@@ -71,7 +71,7 @@ const DEAD_REGISTRATION: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn dead_registered_broker_prevents_later_stages() {
     let mut walk = PhaseTable::along("dead-registration", DEAD_REGISTRATION, whole);
     let mut cluster = Cluster::migrating(
@@ -111,7 +111,7 @@ const UNHEARD: &[Expected] = &[Expected {
 }];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn controllers_that_cannot_reach_brokers_are_detected() {
     let mut walk = PhaseTable::along("unheard-controllers", UNHEARD, whole);
     let kafka = Distribution::fetch(KAFKA);
@@ -223,7 +223,7 @@ const OBSERVERS: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn controllers_without_a_vote_are_reported() {
     let mut walk = PhaseTable::along("observers", OBSERVERS, whole);
     let shape = Shape {

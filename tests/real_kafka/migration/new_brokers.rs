@@ -11,7 +11,7 @@ use crate::harness::polling::eventually;
 use crate::{KAFKA, MIGRATION};
 
 #[test]
-#[ignore = "takes a minute, so only the release tier runs it"]
+#[ignore = "takes a minute, so only a slice runs it"]
 fn brokers_join_a_migration_with_a_dynamic_quorum() {
     let shape = Shape {
         controllers: 2,

@@ -37,7 +37,7 @@ const TWO_CLUSTERS: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn nodes_of_two_clusters_block_every_stage() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("two-clusters", TWO_CLUSTERS, whole);
@@ -128,7 +128,7 @@ const NAMES: &[Flavour] = &[
 ];
 
 #[test]
-#[ignore = "the suite covers its verdicts, so only the release tier runs it"]
+#[ignore = "the suite covers its verdicts, so only a slice runs it"]
 fn custom_metric_names_are_supported() {
     let mut walk = PhaseTable::along("own-names", OWN_NAMES, whole);
     let shape = Shape {

@@ -17,7 +17,7 @@ use crate::server_properties::filled_in;
 const BROKERS: [i32; 2] = [1, 2];
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn plain_cluster_follows_its_plan() {
     let mut bench = Bench::on_zookeeper(Login::None);
     let with_placeholders = bench.lab.until("plan", 0);
@@ -28,7 +28,7 @@ fn plain_cluster_follows_its_plan() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn cluster_with_logins_acls_and_several_disks_follows_its_plan() {
     let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &BROKERS, "");
     for id in BROKERS {
@@ -56,7 +56,7 @@ fn cluster_with_logins_acls_and_several_disks_follows_its_plan() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn old_cluster_is_repaired_and_follows_its_plan() {
     let mut bench = born_on_kafka_2();
     bench.add_controller(CONTROLLER);
@@ -79,7 +79,7 @@ fn old_cluster_is_repaired_and_follows_its_plan() {
 
 /// Only a broker without an authorizer runs with such an ACL.
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn acl_without_a_type_is_repaired_before_it_ends_the_controller() {
     const ZNODE: &str = "/kafka-acl/Topic/orders";
     let mut bench = Bench::on_zookeeper(Login::None);

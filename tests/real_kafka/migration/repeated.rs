@@ -16,13 +16,13 @@ const BROKERS: [i32; 2] = [1, 2];
 const PARTITIONS: usize = 50;
 
 #[test]
-#[ignore = "many migrations, so only the release tier runs it"]
+#[ignore = "many migrations, so only a slice runs it"]
 fn first_half_of_the_migrations() {
     migrate_repeatedly();
 }
 
 #[test]
-#[ignore = "many migrations, so only the release tier runs it"]
+#[ignore = "many migrations, so only a slice runs it"]
 fn second_half_of_the_migrations() {
     migrate_repeatedly();
 }

@@ -51,7 +51,7 @@ fn other_than(broker: i32) -> i32 {
 
 /// The registration of the retired broker stays until it matters: it only supports the metadata.version of 3.8.
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn changes_in_step_2_lead_to_kraft() {
     let mut fleet = changed_in_step_2("3.8");
     fleet.take_steps(&[STEP_2, STEP_3, STEP_4]);
@@ -72,13 +72,13 @@ fn changes_in_step_2_lead_to_kraft() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn changes_in_step_2_lead_back() {
     changed_in_step_2("3.9").roll_back();
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn changes_in_steps_3_and_4_lead_to_kraft() {
     let mut fleet = changed_in_step_3();
     fleet.take_steps(&[STEP_3]);
@@ -91,13 +91,13 @@ fn changes_in_steps_3_and_4_lead_to_kraft() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn changes_in_step_3_lead_back() {
     changed_in_step_3().roll_back();
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn changes_in_the_soak_period_lead_to_kraft() {
     let mut fleet = changed_in_soak_period();
     fleet.take_steps(&[&format!("{STEP_4} --soak 1s --since {}", fleet.soak_proof())]);
@@ -105,7 +105,7 @@ fn changes_in_the_soak_period_lead_to_kraft() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn changes_in_the_soak_period_lead_back() {
     let mut fleet = changed_in_soak_period();
     let warnings = fleet.until("gate rollback", 0)["warnings"].to_string();
@@ -117,7 +117,7 @@ fn changes_in_the_soak_period_lead_back() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn changes_in_the_last_step_of_a_rollback_lead_back() {
     let mut fleet = Fleet::provisioned("3.9");
     fleet.take_steps(&[STEP_2]);
@@ -128,7 +128,7 @@ fn changes_in_the_last_step_of_a_rollback_lead_back() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn broker_is_replaced_during_the_finalization() {
     let mut fleet = Fleet::provisioned("3.9");
     fleet.take_steps(&[STEP_2, STEP_3]);
@@ -144,7 +144,7 @@ fn broker_is_replaced_during_the_finalization() {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn voter_of_a_dynamic_quorum_is_replaced_in_the_soak_period() {
     let shape = Shape {
         controllers: 3,
@@ -173,7 +173,7 @@ fn voter_of_a_dynamic_quorum_is_replaced_in_the_soak_period() {
 }
 
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn zookeeper_server_that_hangs_or_is_down_is_named() {
     let mut lab = Lab::on_zookeeper(&Distribution::fetch(KAFKA), 3, &[1], "");
     let last = ZOOKEEPER_IDS[2];

@@ -9,7 +9,7 @@ use crate::harness::polling::require;
 use crate::harness::two_brokers::{BROKERS, CONTROLLER, TwoBrokers};
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn wait_outlasts_the_comparison_after_the_migration_and_after_an_election() {
     let mut cluster = TwoBrokers::on_zookeeper("slow-zookeeper");
     let topics = (0..200).map(|number| (format!("topic-{number}"), vec![vec![1]], None));

@@ -54,7 +54,7 @@ const OTHER_PROTOCOL: &[Expected] = &[Expected {
 }];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn wrong_inter_broker_protocol_version_stalls_the_migration() {
     let mut walk = PhaseTable::along("other-protocol", OTHER_PROTOCOL, whole);
     let mut cluster = Cluster::start(&Distribution::fetch(KAFKA), SMALLEST);
@@ -81,7 +81,7 @@ const STALE_MIGRATION: &[Expected] = &[Expected {
 }];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn stale_migration_znode_stalls_the_second_migration() {
     let mut walk = PhaseTable::along("stale-migration", STALE_MIGRATION, whole);
     let mut cluster = Cluster::start(
@@ -134,7 +134,7 @@ const LOST_RACE: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn leader_with_a_stuck_driver_stalls_the_migration() {
     let mut walk = PhaseTable::on("3.5.2", "lost-race", LOST_RACE, whole);
     let mut cluster = Cluster::start(
@@ -208,7 +208,7 @@ const UNREADY: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn misconfigured_controller_or_broker_stalls_the_migration() {
     let mut walk = PhaseTable::along("unready", UNREADY, whole);
     let mut cluster = Cluster::start(
@@ -252,7 +252,7 @@ const LOST_QUORUM: &[Expected] = &[Expected {
 }];
 
 #[test]
-#[ignore = "the suite replays its recordings, so only the release tier repeats it"]
+#[ignore = "the suite replays its recordings, so only a slice repeats it"]
 fn quorum_lost_during_dual_write_is_reported_as_unknown() {
     let mut walk = PhaseTable::along("lost-quorum", LOST_QUORUM, whole);
     let mut cluster = Cluster::start(

@@ -56,7 +56,7 @@ fn until_problem(lab: &Lab, question: &str, problem: &str) -> Value {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn retention_in_hours_survives_the_step_to_kraft_on_kafka_3_7() {
     let lab = Lab::plan_zookeeper(&Distribution::fetch("3.7.1"), 1, &BROKERS, "log.retention.hours=8760\n");
     let mut bench = Bench::new(lab, Login::None, "", "").boot();
@@ -100,7 +100,7 @@ fn start_slowly(lab: &mut Lab) {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn dynamic_retention_needs_its_line_for_a_slow_start() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &[1], &[CONTROLLER], Quorum::Static);
     lab.is_verbose = true;
@@ -172,13 +172,13 @@ fn outdated_replica_waits(mut lab: Lab) {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn outdated_replica_waits_on_zookeeper() {
     outdated_replica_waits(Lab::on_zookeeper(&Distribution::fetch(KAFKA), 1, &[1, 2, 3], ""));
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn outdated_replica_waits_on_kraft() {
     outdated_replica_waits(Lab::on_kraft(
         &Distribution::fetch(KAFKA),
@@ -189,7 +189,7 @@ fn outdated_replica_waits_on_kraft() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn records_of_a_replica_without_its_id_come_back_and_a_disk_is_added() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &BROKERS, &[CONTROLLER], Quorum::Static);
     lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1, 2]], None)]);
@@ -237,7 +237,7 @@ fn records_of_a_replica_without_its_id_come_back_and_a_disk_is_added() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn value_that_kraft_cannot_store_is_named_before_and_after_the_abort() {
     const THROTTLE: &str = "leader.replication.throttled.replicas";
     let mut bench = Bench::on_zookeeper(Login::None);
@@ -289,7 +289,7 @@ fn value_that_kraft_cannot_store_is_named_before_and_after_the_abort() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn controllers_get_a_raised_session_timeout() {
     let timeout = "zookeeper.session.timeout.ms=30000\n";
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &[1], timeout);

@@ -103,7 +103,7 @@ fn has_restart_of_leader(answer: &Value) -> bool {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn operator_frees_a_stuck_leader_whose_partitions_get_records() {
     let mut cluster = TwoBrokers::on_zookeeper("stuck-leader");
     cluster.provision_for_gates();
@@ -155,7 +155,7 @@ async fn relay_without_follower(mut client: TcpStream, broker: SocketAddr, is_cu
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
     let mut cluster = TwoBrokers::of_release("slow-follower", KAFKA, "replica.lag.time.max.ms=4000");
     let own = cluster.lab.broker(LEADER);
@@ -186,7 +186,7 @@ fn leader_of_a_disconnected_or_throttled_follower_gets_no_restart() {
 /// The controller ends a shutdown once all brokers have reported the new leaders in a heartbeat. Until then, a follower
 /// that was already out of sync keeps fetching, but may not join the in-sync replicas.
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn leader_of_a_follower_that_shuts_down_gets_no_restart() {
     let mut cluster = TwoBrokers::of_release("slow-shutdown", KAFKA, "replica.lag.time.max.ms=4000");
     let is_cut = Arc::new(AtomicBool::new(false));

@@ -149,7 +149,7 @@ fn topic_without_id_in_zookeeper_is_repaired_before_the_migration() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn id_that_changed_long_ago_is_found_from_any_host() {
     let mut cluster = TwoBrokers::on_zookeeper("id-changed");
     // With one replica, nothing falls out of sync.
@@ -203,7 +203,7 @@ fn id_that_changed_long_ago_is_found_from_any_host() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn records_that_the_migration_has_put_aside_come_back() {
     let mut cluster = TwoBrokers::on_zookeeper("id-strays");
     create_filled_topic(&mut cluster, PARCELS);
@@ -231,7 +231,7 @@ fn records_that_the_migration_has_put_aside_come_back() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn start_of_a_crashed_broker_doesnt_begin_the_migration_over_a_lost_id() {
     let mut cluster = TwoBrokers::on_zookeeper("id-and-crash");
     create_filled_topic(&mut cluster, PARCELS);
@@ -265,7 +265,7 @@ fn start_of_a_crashed_broker_doesnt_begin_the_migration_over_a_lost_id() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn one_stale_replica_never_gives_its_id_to_the_topic() {
     let mut cluster = TwoBrokers::on_zookeeper("id-stale");
     create_filled_topic(&mut cluster, PARCELS);
@@ -302,7 +302,7 @@ fn one_stale_replica_never_gives_its_id_to_the_topic() {
 
 /// The forms are from `AdminUtils.scala` and `ZkUtils.scala` of CMAK, and from `ZkData.scala` of Kafka 2.7.
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn other_znodes_of_old_tools_migrate_without_an_alarm() {
     let mut cluster = TwoBrokers::on_zookeeper("old-forms");
     let settings = json!({ "version": 1, "config": { "retention.ms": "86400000" } });
@@ -368,7 +368,7 @@ fn other_znodes_of_old_tools_migrate_without_an_alarm() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn topics_of_a_protocol_before_2_8_need_no_id() {
     let mut cluster = TwoBrokers::of_release("no-ids", KAFKA, "inter.broker.protocol.version=2.7");
     create_filled_topic(&mut cluster, PARCELS);

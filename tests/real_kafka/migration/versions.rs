@@ -133,25 +133,25 @@ fn walk_forward(version: &'static str, walk: &mut PhaseTable) -> Cluster {
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn forward_on_3_5() {
     forward("3.5.2");
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn forward_on_3_6() {
     forward("3.6.2");
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn forward_on_3_7() {
     forward("3.7.2");
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn forward_on_3_8() {
     forward("3.8.1");
 }
@@ -201,7 +201,7 @@ const ON_3_4: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn forward_on_3_4() {
     let mut walk = PhaseTable::on("3.4.1", "forward", ON_3_4, whole);
     walk_forward("3.4.1", &mut walk);

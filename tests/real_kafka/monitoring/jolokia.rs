@@ -52,7 +52,7 @@ const AGENTS: &[Jolokia] = &[
 const READ: &str = "read/kafka.controller:type=KafkaController,name=ZkMigrationState";
 
 #[test]
-#[ignore = "many restarts, so only the release tier runs it"]
+#[ignore = "many restarts, so only a slice runs it"]
 fn jolokia_provides_the_state_under_every_policy() {
     let shape = Shape {
         controllers: 6,

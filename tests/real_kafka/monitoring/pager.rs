@@ -24,7 +24,7 @@ const PATIENCE: Duration = Duration::from_mins(2);
 const PAGER: &str = "Kafka outage";
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn nagios_pages_for_two_stopped_brokers_but_not_for_restarts() {
     let kafka = Distribution::fetch(KAFKA);
     let shape = Shape {

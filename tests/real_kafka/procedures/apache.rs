@@ -95,7 +95,7 @@ fn require_address_of_controller(replay: &Replay) {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn script_without_a_gate_is_warned_before_the_metadata_migration() {
     let replay = with_controller();
     let shell = format!("zookeeper-shell.sh {}", replay.lab.zookeeper().server);

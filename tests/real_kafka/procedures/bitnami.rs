@@ -56,7 +56,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn pods_restart_in_reverse_and_controllers_end_as_brokers() {
     let mut replay = Replay::start(Procedure {
         brokers: &[110, 111, 112],

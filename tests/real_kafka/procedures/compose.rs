@@ -55,7 +55,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 const REPAIR: &str = "num.partitions=3";
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn demo_loses_a_setting_and_stops_all_nodes_at_once() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,

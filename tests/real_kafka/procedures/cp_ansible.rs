@@ -50,7 +50,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn playbook_keeps_the_order_of_its_inventory() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,

@@ -27,19 +27,19 @@ const SETUPS_PER_TEST: u64 = 20;
 const CLUSTERS: usize = 3;
 
 #[test]
-#[ignore = "migrates 20 clusters, so only the release tier runs it"]
+#[ignore = "migrates 20 clusters, so only a slice runs it"]
 fn first_setups_migrate() {
     migrate_all(0);
 }
 
 #[test]
-#[ignore = "migrates 20 clusters, so only the release tier runs it"]
+#[ignore = "migrates 20 clusters, so only a slice runs it"]
 fn second_setups_migrate() {
     migrate_all(1);
 }
 
 #[test]
-#[ignore = "migrates 20 clusters, so only the release tier runs it"]
+#[ignore = "migrates 20 clusters, so only a slice runs it"]
 fn third_setups_migrate() {
     migrate_all(2);
 }
@@ -61,7 +61,7 @@ fn empty_password_default_listener_and_jaas_variable_work() {
 }
 
 #[test]
-#[ignore = "migrates four clusters, so only the release tier runs it"]
+#[ignore = "migrates four clusters, so only a slice runs it"]
 fn first_secured_setup_works_in_all_four_ways() {
     for delivery in Delivery::VARIANTS.iter().copied() {
         let setup = Setup {

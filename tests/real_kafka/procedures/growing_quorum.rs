@@ -57,7 +57,7 @@ fn controller_file(node: &Node<'_>, _: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn quorum_grows_without_a_warning() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,

@@ -58,7 +58,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn sample_file_of_the_controllers_lacks_the_settings_of_the_brokers() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,

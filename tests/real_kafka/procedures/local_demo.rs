@@ -35,7 +35,7 @@ fn file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn controllers_work_with_a_broker_id_but_brokers_not_with_an_early_role() {
     network::isolated_with_own_name(&[crate::KAFKA], || {
         let mut replay = Replay::start(Procedure {

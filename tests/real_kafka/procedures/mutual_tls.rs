@@ -60,7 +60,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn controllers_are_not_finalized_before_the_brokers_have_moved() {
     network::isolated_with_own_name(&[crate::KAFKA], || {
         let mut replay = Replay::start(Procedure {

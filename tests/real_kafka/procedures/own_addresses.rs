@@ -30,7 +30,7 @@ fn controller_file(node: &Node<'_>, _: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn second_run_reaches_the_controller_that_has_failed_to_start() {
     let mut replay = Replay::start(Procedure {
         brokers: &[1],

@@ -15,7 +15,7 @@ use crate::procedures::replay::{Replay, Step};
 const SETUPS: u64 = 15;
 
 #[test]
-#[ignore = "migrates 15 clusters, so only the release tier runs it"]
+#[ignore = "migrates 15 clusters, so only a slice runs it"]
 fn setups_with_one_user_per_node_migrate() {
     let first = support::random::seed() * SETUPS;
     try_all(first..first + SETUPS, |seed| {

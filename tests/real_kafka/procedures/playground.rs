@@ -49,7 +49,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn emptied_lines_count_as_removed() {
     let mut replay = Replay::start(Procedure {
         brokers: &[BROKER],

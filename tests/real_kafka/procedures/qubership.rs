@@ -55,7 +55,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn temporary_controller_migrates_but_cannot_hand_over_a_static_quorum() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,

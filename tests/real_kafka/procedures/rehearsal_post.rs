@@ -57,7 +57,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn controller_would_give_new_topics_one_replica() {
     network::isolated_with_own_name(&[crate::KAFKA], || {
         let mut replay = Replay::start(Procedure {

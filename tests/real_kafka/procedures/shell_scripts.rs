@@ -56,7 +56,7 @@ fn set_up_controller(replay: &mut Replay, id: i32) {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn scripts_go_host_by_host_and_must_finalize_before_kafka_4() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,

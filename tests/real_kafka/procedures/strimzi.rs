@@ -80,7 +80,7 @@ fn controller_file(node: &Node<'_>, step: Step) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn control_plane_keeps_its_name_until_the_broker_runs_kraft() {
     let mut replay = Replay::start(Procedure {
         brokers: &BROKERS,

@@ -14,7 +14,7 @@ const LINES: &str = "broker.session.timeout.ms=45000\nreplica.lag.time.max.ms=45
 const GATE: &str = "gate restart 2 --request-timeout 2s --accept broker-answers:3";
 
 #[test]
-#[ignore = "waits for the end of a long session, so only the release tier runs it"]
+#[ignore = "waits for the end of a long session, so only a slice runs it"]
 fn replica_of_a_dead_broker_doesnt_let_another_one_stop() {
     let kafka = Distribution::fetch(KAFKA);
     let mut lab = Lab::with_lines(&kafka, &[1, 2, 3], &[3001], Quorum::Static, |_| LINES.to_owned());

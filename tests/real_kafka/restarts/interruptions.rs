@@ -34,7 +34,7 @@ const SHAPE: Shape = Shape {
 };
 
 #[test]
-#[ignore = "many restarts, so only the release tier runs it"]
+#[ignore = "many restarts, so only a slice runs it"]
 fn restarts_in_dual_write_interrupt_only_what_the_gate_names() {
     let mut cluster = Cluster::start(&Distribution::fetch(KAFKA), SHAPE);
     create_topics(&mut cluster);
@@ -52,7 +52,7 @@ fn restarts_in_dual_write_interrupt_only_what_the_gate_names() {
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn restarts_on_kafka_4_interrupt_only_what_the_gate_names() {
     let mut cluster = Cluster::born_in_kraft(&Distribution::fetch("4.4.0"), SHAPE);
     create_topics(&mut cluster);

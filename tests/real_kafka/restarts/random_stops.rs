@@ -27,19 +27,19 @@ const TOPICS: [Topic; 6] = [
 const STOPS: usize = 3;
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn combined_nodes_of_kafka_4_stop_as_the_gate_says() {
     stop_random_sets("4.4.0", &[1, 2, 3], 0);
 }
 
 #[test]
-#[ignore = "many restarts, so only the release tier runs it"]
+#[ignore = "many restarts, so only a slice runs it"]
 fn separate_nodes_of_kafka_3_stop_as_the_gate_says() {
     stop_random_sets(KAFKA, &[7, 8, 9], 0);
 }
 
 #[test]
-#[ignore = "two further layouts with over 1,000 topics, so only the release tier runs it"]
+#[ignore = "two further layouts with over 1,000 topics, so only a slice runs it"]
 fn nodes_with_many_topics_stop_as_the_gate_says() {
     stop_random_sets(KAFKA, &[1, 2, 3], 1_100);
     stop_random_sets("4.4.0", &[7, 8, 9], 1_100);

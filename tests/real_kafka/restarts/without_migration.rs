@@ -14,7 +14,7 @@ use crate::harness::{ask as client, tools};
 const RECORDS: u32 = 1_000;
 
 #[test]
-#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
+#[ignore = "takes minutes and isn't about the migration, so only a slice runs it"]
 fn kraft_cluster_is_operated_by_the_printed_steps() {
     let kafka = Distribution::fetch("4.4.0");
     let mut cluster = Cluster::born_in_kraft(
@@ -208,7 +208,7 @@ fn stopped_broker_on_zookeeper_is_found_by_its_replicas() {
 }
 
 #[test]
-#[ignore = "needs a further release, so only the release tier runs it"]
+#[ignore = "needs a further release, so only a slice runs it"]
 fn older_release_cant_start_after_the_upgrade() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::born_in_kraft(&kafka, SMALLEST);

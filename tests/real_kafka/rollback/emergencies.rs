@@ -44,14 +44,14 @@ fn with_resigning_controller(name: &'static str) -> (TwoBrokers, Value) {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn controllers_resign_again_and_again() {
     let outcome = with_resigning_controller("resigning").0.roll_back();
     assert!(outcome.accepted.contains("zookeeper-compared"), "{outcome:?}");
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn controllers_stop_resigning_after_the_printed_repair() {
     let (cluster, status) = with_resigning_controller("padded");
     cluster.lab.run_commands(1, action(&status, "set-values-again"));
@@ -59,7 +59,7 @@ fn controllers_stop_resigning_after_the_printed_repair() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn controllers_have_no_majority() {
     let mut cluster = TwoBrokers::in_dual_write("no-majority", &CONTROLLERS);
     cluster.move_to_kraft(&[1]);
@@ -82,7 +82,7 @@ fn controllers_have_no_majority() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn controllers_are_lost_with_their_disks() {
     let mut cluster = TwoBrokers::in_dual_write("lost", &[CONTROLLER]);
     cluster.move_to_kraft(&[1, 2]);
@@ -97,7 +97,7 @@ fn controllers_are_lost_with_their_disks() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn host_of_one_controller_drops_connections() {
     let mut cluster = TwoBrokers::in_dual_write("dead-host", &CONTROLLERS);
     cluster.move_to_kraft(&[1]);
@@ -111,7 +111,7 @@ fn host_of_one_controller_drops_connections() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn kraft_broker_does_not_start() {
     let mut cluster = TwoBrokers::in_dual_write("no-start", &[CONTROLLER]);
     cluster.move_to_kraft(&[1]);
@@ -133,7 +133,7 @@ fn kraft_broker_does_not_start() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn all_brokers_are_fenced() {
     let mut cluster = TwoBrokers::on_zookeeper("fenced");
     cluster.provision(&[CONTROLLER], "");
@@ -152,7 +152,7 @@ fn all_brokers_are_fenced() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn controllers_cannot_command_the_brokers() {
     let mut cluster = TwoBrokers::on_zookeeper("no-commands");
     cluster.provision(
@@ -168,7 +168,7 @@ fn controllers_cannot_command_the_brokers() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn writes_to_zookeeper_have_stopped() {
     let mut cluster = TwoBrokers::in_dual_write("no-writes", &[CONTROLLER]);
     cluster.move_to_kraft(&[1, 2]);
@@ -189,7 +189,7 @@ fn writes_to_zookeeper_have_stopped() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn controller_has_the_id_of_a_broker() {
     let mut cluster = TwoBrokers::on_zookeeper("same-id");
     cluster.provision_as(1);
@@ -212,7 +212,7 @@ fn controller_has_the_id_of_a_broker() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn reverted_files_leave_the_cluster_without_a_controller() {
     let mut cluster = TwoBrokers::in_dual_write("reverted", &[CONTROLLER]);
     cluster.revert_files();
@@ -226,7 +226,7 @@ fn reverted_files_leave_the_cluster_without_a_controller() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn old_controllers_come_back() {
     let mut cluster = TwoBrokers::in_dual_write("come-back", &[CONTROLLER]);
     cluster.revert_files();
@@ -251,7 +251,7 @@ fn old_controllers_come_back() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn znodes_were_deleted_before_the_brokers_left_kraft() {
     let mut cluster = TwoBrokers::in_dual_write("znodes-first", &[CONTROLLER]);
     cluster.move_to_kraft(&[1]);
@@ -263,7 +263,7 @@ fn znodes_were_deleted_before_the_brokers_left_kraft() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn brokers_join_controllers_that_were_finalized_too_early() {
     let mut cluster = TwoBrokers::in_dual_write("early", &[CONTROLLER]);
     cluster.lab.stop(&[CONTROLLER]);
@@ -288,7 +288,7 @@ fn brokers_join_controllers_that_were_finalized_too_early() {
 
 /// Kafka 3.9 refuses such an ACL.
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn principal_without_a_type_stops_the_writes_to_zookeeper() {
     const READ: i8 = 3;
     let authorizer = |class: &str| format!("authorizer.class.name={class}\nsuper.users=User:ANONYMOUS");
@@ -321,7 +321,7 @@ fn principal_without_a_type_stops_the_writes_to_zookeeper() {
 }
 
 #[test]
-#[ignore = "each emergency needs a cluster, so only the release tier runs it"]
+#[ignore = "each emergency needs a cluster, so only a slice runs it"]
 fn directory_without_a_topic_id_is_named_and_moved() {
     let mut cluster = TwoBrokers::on_zookeeper("stray-directory");
     let directories = [1, 2].map(|id| (id, cluster.lab.data(id).join("deleted-0")));

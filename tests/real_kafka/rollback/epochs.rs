@@ -31,7 +31,7 @@ fn restart_brokers_without_zookeeper(cluster: &mut TwoBrokers) {
 }
 
 #[test]
-#[ignore = "needs two clusters, so only the release tier runs it"]
+#[ignore = "needs two clusters, so only a slice runs it"]
 fn rollback_after_a_stall_interrupts_writes_no_longer_than_any_other() {
     /// For the pauses of a busy machine. With old epochs, the script itself waits 50 s before it restarts a broker.
     const MARGIN: Duration = Duration::from_secs(10);
@@ -59,7 +59,7 @@ fn rollback_after_a_stall_interrupts_writes_no_longer_than_any_other() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn leader_that_ignores_the_controller_is_named_and_restarted() {
     let mut cluster = in_soak_period("ignored");
     restart_brokers_without_zookeeper(&mut cluster);
@@ -73,7 +73,7 @@ fn leader_that_ignores_the_controller_is_named_and_restarted() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn low_controller_epoch_blocks_every_answer_until_a_new_election() {
     let mut cluster = TwoBrokers::in_dual_write("low-epoch", &[CONTROLLER]);
     cluster.lab.stop(&[CONTROLLER]);
@@ -111,7 +111,7 @@ fn low_controller_epoch_blocks_every_answer_until_a_new_election() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn controller_with_a_lower_epoch_than_the_brokers_know_is_replaced() {
     let mut cluster = TwoBrokers::in_dual_write("stale", &[CONTROLLER]);
     cluster.lab.stop(&[CONTROLLER]);

@@ -52,7 +52,7 @@ fn assert_address_is_wrong(answer: &Value, words: &str) {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn zookeeper_that_has_lost_the_cluster_is_restored_before_any_restart() {
     let mut cluster = TwoBrokers::on_zookeeper("lost");
     let on_host = format!("--server-properties {}", cluster.lab.file(2).display());
@@ -97,7 +97,7 @@ fn zookeeper_that_has_lost_the_cluster_is_restored_before_any_restart() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn forgotten_chroot_is_named() {
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &[1], "");
     let file = fs::read_to_string(lab.file(1)).expect("a file");
@@ -124,7 +124,7 @@ fn forgotten_chroot_is_named() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn wrong_address_leads_to_no_restart_and_no_acceptance_in_a_rollback() {
     let mut cluster = TwoBrokers::in_dual_write("wrong-path", &[CONTROLLER]);
     let wrong = format!("--zookeeper {}/other {}", cluster.zookeeper, cluster.flags);
@@ -172,7 +172,7 @@ fn remove_fields(value: &mut Value, names: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn soak_proof_outlasts_a_snapshot_of_the_metadata_log() {
     let mut cluster = TwoBrokers::on_zookeeper("long-soak");
     cluster.provision(&[CONTROLLER], "metadata.log.max.snapshot.interval.ms=3000");
@@ -190,7 +190,7 @@ fn soak_proof_outlasts_a_snapshot_of_the_metadata_log() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn soak_proof_ends_when_a_broker_returns_to_zookeeper() {
     let mut cluster = TwoBrokers::in_dual_write("soak", &[CONTROLLER]);
     create_filled_topic(&mut cluster, "audit");
@@ -248,7 +248,7 @@ fn soak_proof_ends_when_a_broker_returns_to_zookeeper() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn controllers_stop_only_after_the_running_brokers_have_caught_up() {
     const RATE: &str = "leader.replication.throttled.rate";
     let mut cluster = TwoBrokers::in_dual_write("catch-up", &[CONTROLLER]);
@@ -311,7 +311,7 @@ fn ask_elsewhere(cluster: &TwoBrokers, question: &str) -> Value {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn other_log_directory_closes_the_gate_on_every_host() {
     let mut cluster = TwoBrokers::in_dual_write("other-directory", &[CONTROLLER]);
     let data = cluster.lab.data(1);

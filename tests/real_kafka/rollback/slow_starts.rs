@@ -7,7 +7,7 @@ use crate::harness::polling::require;
 use crate::harness::two_brokers::{CONTROLLER, TOPIC, TwoBrokers, await_problem};
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn rollback_only_waits_for_a_process_that_has_the_file_of_its_step() {
     let mut cluster = TwoBrokers::in_dual_write("slow-start", &[CONTROLLER]);
     let file = cluster.lab.file(2);

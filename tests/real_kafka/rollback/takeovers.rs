@@ -62,7 +62,7 @@ const FORWARD: [&str; 5] = [
 ];
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn half_done_rollback_ends_before_the_next_migration_begins() {
     let mut cluster = after_takeover("half-done", &["/controller"]);
     for question in FORWARD {
@@ -80,7 +80,7 @@ fn half_done_rollback_ends_before_the_next_migration_begins() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn controllers_that_start_after_step_3_are_given_up() {
     let mut cluster = after_takeover("started-again", &["/controller", "/migration"]);
     assert_controllers_stay_stopped(&cluster.lab.ask(&format!("status {}", cluster.flags)));
@@ -135,7 +135,7 @@ fn refill_and_roll_back(cluster: &mut TwoBrokers, further: &[&str]) {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn restored_zookeeper_that_gives_sessions_gets_the_current_metadata() {
     let mut cluster = with_backup("restored", 0);
     restore_with_sessions(&mut cluster);
@@ -143,7 +143,7 @@ fn restored_zookeeper_that_gives_sessions_gets_the_current_metadata() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn replaced_zookeeper_gives_no_sessions_until_the_brokers_restart() {
     let mut cluster = with_backup("replaced", MANY_SESSIONS);
     cluster.on_stopped_zookeeper("rm -r data/version-2");
@@ -151,7 +151,7 @@ fn replaced_zookeeper_gives_no_sessions_until_the_brokers_restart() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn loss_needs_acceptance_once_brokers_obey_the_restored_zookeeper() {
     let mut cluster = with_backup("obeyed", 0);
     restore_with_sessions(&mut cluster);
@@ -164,7 +164,7 @@ fn loss_needs_acceptance_once_brokers_obey_the_restored_zookeeper() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn skipped_migration_is_blocked_and_the_records_come_back() {
     let mut cluster = TwoBrokers::on_zookeeper("skipped");
     create_filled_topic(&mut cluster, "audit");

@@ -20,13 +20,13 @@ const YEAR: Duration = Duration::from_hours(365 * 24);
 const LIFETIME: Duration = Duration::from_mins(3);
 
 #[test]
-#[ignore = "waits for certificates to expire, so only the release tier runs it"]
+#[ignore = "waits for certificates to expire, so only a slice runs it"]
 fn expired_certificates_close_the_gate_on_kafka_3() {
     let_certificates_expire(KAFKA);
 }
 
 #[test]
-#[ignore = "waits for certificates to expire, so only the release tier runs it"]
+#[ignore = "waits for certificates to expire, so only a slice runs it"]
 fn expired_certificates_close_the_gate_on_kafka_4() {
     let_certificates_expire("4.4.0");
 }

@@ -19,19 +19,19 @@ use crate::harness::{ask, network};
 use crate::security::first_attempt::cluster::{JAAS_OPTION, Login, NODE_HOSTS, Secured, block};
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn scram_migrates_at_the_first_attempt() {
     migrate(Login::Scram);
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn client_certificates_migrate_at_the_first_attempt() {
     migrate(Login::Certificate);
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn own_users_migrate_at_the_first_attempt() {
     migrate(Login::OwnCertificate);
 }

@@ -171,7 +171,7 @@ fn keytab_login(file: &str, principal: &str) -> String {
 }
 
 #[test]
-#[ignore = "the suite has this with a mock KDC, so only the release tier runs it"]
+#[ignore = "the suite has this with a mock KDC, so only a slice runs it"]
 fn watch_with_an_old_keytab_does_not_lock_the_account() {
     let (mut lab, folder) = new_lab();
     let address = lab.ports.take_local();
@@ -207,7 +207,7 @@ fn watch_with_an_old_keytab_does_not_lock_the_account() {
 }
 
 #[test]
-#[ignore = "starts Java for each setup, and the suite has them with a mock KDC, so only the release tier runs it"]
+#[ignore = "starts Java for each setup, and the suite has them with a mock KDC, so only a slice runs it"]
 fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
     let (mut lab, folder) = new_lab();
     let [address, hub_address, far_address, closed] = [(); 4].map(|()| lab.ports.take_local());
@@ -287,7 +287,7 @@ fn setups_with_mit_kerberos_log_in_the_same_user_as_in_java() {
 }
 
 #[test]
-#[ignore = "needs Samba and root, so only the release tier runs it"]
+#[ignore = "needs Samba and root, so only a slice runs it"]
 fn active_directory_logs_in_the_same_user_as_in_java() {
     let (mut lab, folder) = new_lab();
     let [address, kpasswd, relay] = [(); 3].map(|()| lab.ports.take_local());

@@ -18,7 +18,7 @@ const TOPIC: &str = "orders";
 type Authority = CertifiedIssuer<'static, KeyPair>;
 
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn gate_and_kafka_agree_about_certificates() {
     let of_servers = authority("servers");
     let of_clients = authority("clients");

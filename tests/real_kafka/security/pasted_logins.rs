@@ -15,7 +15,7 @@ use crate::harness::security::password;
 const BROKERS: [i32; 2] = [1, 2];
 
 #[test]
-#[ignore = "starts many of Kafka's tools, so only the release tier runs it"]
+#[ignore = "starts many of Kafka's tools, so only a slice runs it"]
 fn commands_run_with_a_login_on_kafka_3() {
     let (mut lab, login) = with_login(KAFKA);
     lab.create_topics(&[("small".to_owned(), vec![vec![1]], None)]);
@@ -30,7 +30,7 @@ fn commands_run_with_a_login_on_kafka_3() {
 }
 
 #[test]
-#[ignore = "starts many of Kafka's tools, so only the release tier runs it"]
+#[ignore = "starts many of Kafka's tools, so only a slice runs it"]
 fn commands_run_with_a_login_on_kafka_4() {
     let (mut lab, login) = with_login("4.4.0");
     lab.run_commands(1, &action(&lab, "stage quorum-dynamic", &login, "make-dynamic"));
@@ -39,7 +39,7 @@ fn commands_run_with_a_login_on_kafka_4() {
 }
 
 #[test]
-#[ignore = "starts many of Kafka's tools, so only the release tier runs it"]
+#[ignore = "starts many of Kafka's tools, so only a slice runs it"]
 fn controller_is_replaced_with_a_login() {
     let secret = password("admin");
     let lines = |_| {

@@ -153,7 +153,7 @@ const EVERY_PHASE: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn secured_migration_is_judged_correctly_for_every_user() {
     let kafka = Distribution::fetch(KAFKA);
     let mut walk = PhaseTable::along("secured", EVERY_PHASE, whole);

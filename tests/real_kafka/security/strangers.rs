@@ -153,7 +153,7 @@ impl Doors {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn advice_for_a_controller_without_a_login_opens_no_door() {
     let mut doors = Doors::start("");
     // The referee sees a right where there is one.
@@ -189,7 +189,7 @@ fn advice_for_a_controller_without_a_login_opens_no_door() {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn restart_that_admits_a_stranger_is_refused() {
     let mut doors = Doors::start("");
     let (file, folder) = (doors.file(1), doors.lab.folder().to_owned());
@@ -212,7 +212,7 @@ fn restart_that_admits_a_stranger_is_refused() {
 
 /// The controller has no TLS, kraft-check has TLS for the broker, and `metadata.version` is 3.6.
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn questions_leave_nothing_in_the_logs() {
     let mut doors = Doors::start("inter.broker.protocol.version=3.6\nallow.everyone.if.no.acl.found=true\n");
     let file =

@@ -28,7 +28,7 @@ const PATIENCE: Duration = Duration::from_mins(1);
 
 /// Before that, the controllers have no login, and can't begin the migration.
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn zookeeper_with_a_login_there_and_back() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::start(
@@ -63,7 +63,7 @@ fn zookeeper_with_a_login_there_and_back() {
 }
 
 #[test]
-#[ignore = "takes five minutes, so only the release tier runs it"]
+#[ignore = "takes five minutes, so only a slice runs it"]
 fn zookeeper_with_tls_there_and_back() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::start(

@@ -46,7 +46,7 @@ fn take_step(bench: &Bench, gate: &str, id: i32, variables: &str) -> String {
 }
 
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn variables_take_a_cluster_to_kraft() {
     let mut bench = Bench::on_zookeeper(Login::None);
     bench.add_controller(CONTROLLER);
@@ -99,7 +99,7 @@ fn variables_take_a_cluster_to_kraft() {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn controller_for_bitnami_only_enables_the_mechanism_of_the_brokers() {
     let mut bench = Bench::on_zookeeper(Login::Plain);
     bench.add_controller(CONTROLLER);

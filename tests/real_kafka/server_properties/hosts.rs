@@ -16,13 +16,13 @@ const PROVIDERS: &str = "config.providers=env,file\n\
     config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider";
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn host_of_kafka_3() {
     try_host(KAFKA);
 }
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn host_of_kafka_4() {
     try_host("4.4.0");
 }
@@ -122,7 +122,7 @@ fn chown_of(answer: &Value) -> &str {
 }
 
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn stopped_broker_never_starts_empty() {
     let mut bench = Bench::on_zookeeper(Login::None);
     assert!(bench.lab.write(TOPIC));
@@ -150,7 +150,7 @@ fn stopped_broker_never_starts_empty() {
 }
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn new_controller_gets_its_file_and_needs_its_own_disk() {
     const GATE: &str = "quorum-provisioned";
     let mut bench = Bench::on_zookeeper(Login::None);

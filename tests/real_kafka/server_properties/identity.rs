@@ -14,7 +14,7 @@ fn summary(answer: &Value) -> &str {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn foreign_file_and_lost_id_are_named() {
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &[1_001, 1_002], "broker.id=-1\n");
     lab.start(ZOOKEEPER_IDS[0]);

@@ -20,7 +20,7 @@ const AT_BROKERS: &str = "listener.name.internal.plain.sasl.jaas.config";
 const AT_CONTROLLERS: &str = "listener.name.controller.plain.sasl.jaas.config";
 
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn written_files_log_in_over_tls() {
     let mut bench = Bench::new(plan(&[1, 2]), Login::PlainOverTls, ACL_AUTHORIZER, "").boot();
     let client = start_client(&bench.lab, &[1, 2]);
@@ -46,7 +46,7 @@ fn written_files_log_in_over_tls() {
 }
 
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn login_in_the_jaas_file_of_the_process_is_tried() {
     let mut bench = Bench::new(plan(&[1, 2]), Login::PlainOverTls, ACL_AUTHORIZER, "");
     for id in [1, 2] {
@@ -93,7 +93,7 @@ fn login_in_the_jaas_file_of_the_process_is_tried() {
 }
 
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn controller_with_another_mechanism_closes_the_gate_of_the_broker() {
     let (mut lab, flags) = single_broker_and_controller("");
     lab.create_topics(&[(TOPIC.to_owned(), vec![vec![1]], None)]);
@@ -116,7 +116,7 @@ fn controller_with_another_mechanism_closes_the_gate_of_the_broker() {
 
 /// With a login that is missing from the start, a race decides what the broker knows. So the controller loses it later.
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn only_broker_without_topics_isnt_healthy() {
     let login = format!("{AT_BROKERS}={PLAIN}");
     let (mut lab, flags) = single_broker_and_controller(&format!(
@@ -294,7 +294,7 @@ fn start_client(lab: &Lab, brokers: &[i32]) -> Client {
 
 /// kraft-check itself could take the principal from the keytab.
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn kerberos_login_without_a_principal_closes_the_gate() {
     let mut bench = Bench::on_kraft(KAFKA, Login::Kerberos);
     let good = bench.file(2);

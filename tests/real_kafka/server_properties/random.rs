@@ -26,7 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const SESSION: Duration = Duration::from_secs(11);
 
 #[test]
-#[ignore = "starts a broker for most changes, so only the release tier runs it"]
+#[ignore = "starts a broker for most changes, so only a slice runs it"]
 fn plain_file_of_kafka_3() {
     let mut bench = Bench::on_zookeeper(Login::None);
     bench.migrate_metadata();
@@ -34,19 +34,19 @@ fn plain_file_of_kafka_3() {
 }
 
 #[test]
-#[ignore = "starts a broker for most changes, so only the release tier runs it"]
+#[ignore = "starts a broker for most changes, so only a slice runs it"]
 fn tls_file_of_kafka_3() {
     judge(Bench::on_kraft(KAFKA, Login::Tls), KAFKA);
 }
 
 #[test]
-#[ignore = "starts a broker for most changes, so only the release tier runs it"]
+#[ignore = "starts a broker for most changes, so only a slice runs it"]
 fn kerberos_file_of_kafka_4() {
     judge(Bench::on_kraft(KAFKA_4, Login::Kerberos), KAFKA_4);
 }
 
 #[test]
-#[ignore = "starts a broker for most changes, so only the release tier runs it"]
+#[ignore = "starts a broker for most changes, so only a slice runs it"]
 fn sasl_file_of_kafka_4() {
     judge(Bench::on_kraft(KAFKA_4, Login::Plain), KAFKA_4);
 }

@@ -10,7 +10,7 @@ use crate::harness::lab::Lab;
 use crate::harness::properties::edited;
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn upgrade_needs_the_changes_of_its_step() {
     let old = "authorizer.class.name=kafka.security.auth.SimpleAclAuthorizer\nallow.everyone.if.no.acl.found=true\n";
     let mut lab = Lab::plan_zookeeper(&Distribution::fetch("2.8.2"), 1, &[1, 2], old);
@@ -47,7 +47,7 @@ fn upgrade_needs_the_changes_of_its_step() {
 }
 
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn listener_of_the_controllers_needs_its_own_name() {
     let lab = Lab::plan_zookeeper(&Distribution::fetch(KAFKA), 1, &[1, 2], "delete.topic.enable=false\n");
     let mut bench = Bench::new(lab, Login::None, ACL_AUTHORIZER, "").boot();
@@ -80,7 +80,7 @@ fn listener_of_the_controllers_needs_its_own_name() {
 }
 
 #[test]
-#[ignore = "a further release, so only the release tier runs it"]
+#[ignore = "a further release, so only a slice runs it"]
 fn dynamic_quorum_needs_the_name_of_its_listener() {
     let mut bench = Bench::on_kraft("4.4.0", Login::None);
     let other = bench.file(1).replace("CONTROLLER", "OTHER");
@@ -107,7 +107,7 @@ fn dynamic_quorum_needs_the_name_of_its_listener() {
 }
 
 #[test]
-#[ignore = "needs a cluster of its own, so only the release tier runs it"]
+#[ignore = "needs a cluster of its own, so only a slice runs it"]
 fn authorizer_in_a_plug_in_or_an_override_closes_the_step_to_kraft() {
     const GATE: &str = "brokers-migrated";
     const CLASS: &str = "example.SiteAuthorizer";

@@ -67,7 +67,7 @@ fn start_zookeeper(cluster: &mut TwoBrokers) {
 }
 
 #[test]
-#[ignore = "many restarts, so only the release tier runs it"]
+#[ignore = "many restarts, so only a slice runs it"]
 fn sidecars_start_no_node_that_would_do_harm() {
     let mut cluster = TwoBrokers::on_zookeeper("sidecar-starts");
     cluster.provision_for_gates();
@@ -123,7 +123,7 @@ fn sidecars_start_no_node_that_would_do_harm() {
 }
 
 #[test]
-#[ignore = "many restarts, so only the release tier runs it"]
+#[ignore = "many restarts, so only a slice runs it"]
 fn sidecars_bring_back_a_cluster_on_kraft() {
     let mut cluster = TwoBrokers::in_dual_write("sidecar-power", &[CONTROLLER]);
     cluster.move_to_kraft(&BROKERS);

@@ -31,7 +31,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(50);
 
 #[test]
-#[ignore = "takes three minutes, so only the release tier runs it"]
+#[ignore = "takes three minutes, so only a slice runs it"]
 fn sidecars_migrate_two_brokers_at_once() {
     migrate_under_load(|hosts| {
         let config = hosts.cluster.folder().join("config.toml");

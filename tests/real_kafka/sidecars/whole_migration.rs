@@ -39,7 +39,7 @@ test -e running
 ";
 
 #[test]
-#[ignore = "takes three minutes, so only the release tier runs it"]
+#[ignore = "takes three minutes, so only a slice runs it"]
 fn sidecars_finish_the_migration_on_every_node() {
     let kafka = Distribution::fetch(KAFKA);
     let shape = Shape {

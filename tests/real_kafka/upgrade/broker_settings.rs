@@ -69,7 +69,7 @@ fn has_dropped_settings(lab: &Lab) -> Result<Value, String> {
 
 /// The broker restarts in spite of the gate, which proves that Kafka refuses each of these thread counts.
 #[test]
-#[ignore = "restarts a broker 20 times, so only the release tier runs it"]
+#[ignore = "restarts a broker 20 times, so only a slice runs it"]
 fn every_refused_thread_count_is_found_before_and_after_the_restart() {
     let counts = [
         (ALL_BROKERS, "num.replica.fetchers", [2, 4]),
@@ -104,7 +104,7 @@ fn every_refused_thread_count_is_found_before_and_after_the_restart() {
 }
 
 #[test]
-#[ignore = "the suite covers its verdicts, so only the release tier runs it"]
+#[ignore = "the suite covers its verdicts, so only a slice runs it"]
 fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
     let mut lab = Lab::on_kraft(&Distribution::fetch(KAFKA), &[1], &[9], Quorum::Static);
     let spellings = "log.cleanup.policy=[compact, delete],log.preallocate=FALSE,log.cleaner.min.cleanable.ratio=.40";
@@ -154,7 +154,7 @@ fn broker_keeps_its_dynamic_settings_with_the_printed_lines() {
 }
 
 #[test]
-#[ignore = "the suite covers its verdicts, so only the release tier runs it"]
+#[ignore = "the suite covers its verdicts, so only a slice runs it"]
 fn broker_moves_to_kraft_with_its_dynamic_settings() {
     let kafka = Distribution::fetch(KAFKA);
     let mut cluster = Cluster::migrating(&kafka, SMALLEST);
@@ -190,7 +190,7 @@ fn broker_moves_to_kraft_with_its_dynamic_settings() {
 }
 
 #[test]
-#[ignore = "the suite covers its verdicts, so only the release tier runs it"]
+#[ignore = "the suite covers its verdicts, so only a slice runs it"]
 fn clients_work_after_the_settings_in_the_warnings() {
     let kafka = Distribution::fetch("4.4.0");
     let lines = |_| {
@@ -274,7 +274,7 @@ fn run(command: &mut Command) -> String {
 }
 
 #[test]
-#[ignore = "the suite covers its verdicts, so only the release tier runs it"]
+#[ignore = "the suite covers its verdicts, so only a slice runs it"]
 fn topics_can_be_changed_after_the_upgrade() {
     let kafka_3 = Distribution::fetch(KAFKA);
     let kafka_4 = Distribution::fetch("4.0.2");
@@ -329,7 +329,7 @@ fn topics_can_be_changed_after_the_upgrade() {
 }
 
 #[test]
-#[ignore = "needs the jars of Kafka 2.0, so only the release tier runs it"]
+#[ignore = "needs the jars of Kafka 2.0, so only a slice runs it"]
 fn old_zookeeper_and_plugins_are_named_before_the_upgrade() {
     let kafka = Distribution::fetch("2.8.2");
     // The broker never uses this class, because it has no listener with SASL.

@@ -21,7 +21,7 @@ const PATIENCE: Duration = Duration::from_mins(3);
 
 /// From Kafka 2.8 with ZooKeeper to all features of Kafka 4.4. A producer runs all the time, and loses no record.
 #[test]
-#[ignore = "takes ten minutes, so only the release tier runs it"]
+#[ignore = "takes ten minutes, so only a slice runs it"]
 fn advice_followed_literally_leads_from_kafka_2_8_to_4_4() {
     let [kafka_2, kafka_3, kafka_4] = ["2.8.2", KAFKA, TO].map(Distribution::fetch);
     let mut cluster = Cluster::start(
@@ -150,7 +150,7 @@ impl<'a> Traffic<'a> {
 /// A small segment would stop every broker, and the last command would lower `min.insync.replicas`. Both are cured by
 /// the printed commands.
 #[test]
-#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
+#[ignore = "takes minutes and isn't about the migration, so only a slice runs it"]
 fn advice_followed_literally_upgrades_to_kafka_4() {
     let kafka = Distribution::fetch(KAFKA);
     let kafka_4 = Distribution::fetch(TO);

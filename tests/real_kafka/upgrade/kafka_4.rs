@@ -59,7 +59,7 @@ const FINALIZED: &[Expected] = &[
 ];
 
 #[test]
-#[ignore = "a further upgrade, so only the release tier runs it"]
+#[ignore = "a further upgrade, so only a slice runs it"]
 fn finalized_cluster_stays_complete_on_upgrade_to_kafka_4() {
     let mut walk = PhaseTable::along("finalized-to-4", FINALIZED, whole);
     let mut cluster = Cluster::migrating(
@@ -97,7 +97,7 @@ const OVER_ZOOKEEPER: &[Expected] = &[Expected {
 }];
 
 #[test]
-#[ignore = "a rare mistake, so only the release tier runs it"]
+#[ignore = "a rare mistake, so only a slice runs it"]
 fn kafka_4_controller_with_zookeeper_brokers_blocks() {
     let mut walk = PhaseTable::along("4-over-zookeeper", OVER_ZOOKEEPER, by_id);
     let mut cluster = Cluster::migrating(

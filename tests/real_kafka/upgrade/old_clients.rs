@@ -157,7 +157,7 @@ fn logged(cluster: &Cluster) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "takes minutes and isn't about the migration, so only the release tier runs it"]
+#[ignore = "takes minutes and isn't about the migration, so only a slice runs it"]
 fn clients_that_fail_on_kafka_4_are_found_before() {
     let kafka = Distribution::fetch(KAFKA);
     let broker_metrics_url = &[Flavour::CpAnsible, Flavour::Strimzi, Flavour::Ungated];

@@ -24,7 +24,7 @@ fn until(cluster: &TwoBrokers, question: &str, code: i32) -> Value {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn upgrade_is_only_complete_after_its_second_rolling_restart() {
     let mut cluster = start();
     assert_eq!(ids(&until(&cluster, "status", 0)["next_actions"]), ["upgrade-brokers"]);
@@ -60,7 +60,7 @@ fn upgrade_is_only_complete_after_its_second_rolling_restart() {
 
 /// The brokers also get the migration flag before any controller has run.
 #[test]
-#[ignore = "a further migration, so only the release tier runs it"]
+#[ignore = "a further migration, so only a slice runs it"]
 fn every_question_works_with_a_low_metadata_version() {
     let mut cluster = start();
     let lab = &mut cluster.lab;

@@ -17,7 +17,7 @@ const TO: &str = "4.0.2";
 const RESTART: &str = r#"echo "${NODE#*/}" >part && mv part due && while [ -e due ]; do sleep 1; done"#;
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn loop_succeeds_after_an_upgrade_to_a_patch_release() {
     let mut bench = Bench::on_kraft(KAFKA, Login::None);
     let mut roll = Command::new("timeout")

@@ -6,7 +6,7 @@ use std::{env, fs};
 
 use crate::project;
 
-/// The tests that the release tier runs. Panics if a line or one of its filters selects no test.
+/// The tests that the slices run. Panics if a line or one of its filters selects no test.
 pub fn sliced_tests(program: &str) -> BTreeSet<String> {
     let table = fs::read_to_string(project("tests/slices.txt")).expect("the table of slices");
     let command = format!(" tests {program} ");

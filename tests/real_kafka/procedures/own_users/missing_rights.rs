@@ -137,7 +137,7 @@ impl Cluster {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn certificate_without_a_right_is_named_before_the_step() {
     let mut cluster = Cluster::start(WITH_CERTIFICATES);
     let first = (Step::QuorumProvisioned, 11);
@@ -199,7 +199,7 @@ fn certificate_without_a_right_is_named_before_the_step() {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn controllers_without_a_leader_lead_to_their_super_users() {
     let setup = Setup {
         rights: Rights::AllowEveryone,
@@ -238,7 +238,7 @@ fn controllers_without_a_leader_lead_to_their_super_users() {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn login_without_a_right_is_named() {
     let setup = Setup {
         login: Login::Plain,
@@ -286,7 +286,7 @@ fn login_without_a_right_is_named() {
 
 /// kraft-check stands for the administrator: it is a super user of the brokers, and has no ACL.
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn super_user_of_only_the_brokers_fails_the_health_after_the_migration() {
     let setup = Setup {
         rights: Rights::SuperUsers,

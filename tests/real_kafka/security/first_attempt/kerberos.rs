@@ -23,7 +23,7 @@ fn of_loop(heading: &str) -> String {
 }
 
 #[test]
-#[ignore = "two further migrations, so only the release tier runs it"]
+#[ignore = "two further migrations, so only a slice runs it"]
 fn kerberos_migrates_at_the_first_attempt() {
     network::isolated(&[KAFKA], || {
         let bank = Bank::start(&Distribution::fetch(KAFKA));
@@ -56,7 +56,7 @@ fn kerberos_migrates_at_the_first_attempt() {
 }
 
 #[test]
-#[ignore = "a further cluster, so only the release tier runs it"]
+#[ignore = "a further cluster, so only a slice runs it"]
 fn node_that_runs_with_a_wrong_key_is_blamed_and_repaired() {
     network::isolated(&[KAFKA], || {
         let bank = Bank::start(&Distribution::fetch(KAFKA));

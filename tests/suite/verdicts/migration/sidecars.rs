@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep};
 use crate::harness::gates::gate;
 use crate::verdicts::migration::histories::try_random;
 
-/// Rolling restarts in a full run. The release tier does ten times as many.
+/// Rolling restarts in a full run. A slice does ten times as many.
 const ROLLS: u32 = 1_000;
 /// Each migration has two rolling restarts.
 const ROLLS_PER_MIGRATION: u32 = 2;

@@ -18,7 +18,7 @@ const START: &str = "kafka-server-start.sh /etc/kafka/server.properties";
 const WITH_LOG_DIR: &str = "mkdir -p /opt/logs; export KAFKA_OPTS=-Xlog:gc*:file=/opt/logs/gc.log";
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn journal_shows_the_cause_of_each_failure() {
     let exporter = Distribution::fetch(KAFKA).agent(Flavour::Lowercase.agent());
     Site::with_client(ONE_CONTROLLER, |site, _| {
@@ -73,7 +73,7 @@ fn journal_shows_the_cause_of_each_failure() {
 }
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn log_of_a_stopped_node_is_found_through_its_unit() {
     Site::with_client(ONE_CONTROLLER, |site, _| {
         site.hosts.write(HOST, "/etc/kafka/variables", "LOG_DIR=/srv/logs\n");

@@ -7,7 +7,7 @@ use crate::harness::bench::{Bench, CONTROLLER, Login, TOPIC};
 use crate::harness::lab::OTHER_USER;
 
 #[test]
-#[ignore = "needs root, so only the release tier runs it"]
+#[ignore = "needs root, so only a slice runs it"]
 fn files_of_root_close_the_gate_and_are_named() {
     let mut bench = on_zookeeper(Login::None).bench;
     segments_of_root(&mut bench);

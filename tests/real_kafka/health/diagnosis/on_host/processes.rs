@@ -11,7 +11,7 @@ use crate::harness::bench::{Bench, Login, TOPIC};
 const HOLDS: &str = "ago, holds its log directory but doesn't listen";
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn zookeeper_broker_gets_time_to_start_and_to_stop() {
     let mut bench = on_zookeeper(Login::None).bench;
     slow_recovery(&mut bench);
@@ -19,7 +19,7 @@ fn zookeeper_broker_gets_time_to_start_and_to_stop() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn kraft_broker_gets_time_to_start_and_to_stop() {
     let mut bench = on_kafka_4();
     slow_recovery(&mut bench);

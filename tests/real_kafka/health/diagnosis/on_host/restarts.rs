@@ -8,7 +8,7 @@ use crate::harness::lab::ZOOKEEPER_IDS;
 use crate::harness::polling::require;
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn keys_that_kafka_refuses_close_the_gate() {
     let mut bench = on_zookeeper(Login::Tls).bench;
     let good = bench.file(2);
@@ -51,7 +51,7 @@ fn keys_that_kafka_refuses_close_the_gate() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn wrong_password_lost_topic_id_and_empty_zookeeper() {
     let mut rescuer = on_zookeeper(Login::Plain);
     let good = rescuer.bench.file(2);
@@ -87,7 +87,7 @@ fn wrong_password_lost_topic_id_and_empty_zookeeper() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn lost_login_for_zookeeper_is_quoted() {
     let mut bench = planned_on_zookeeper(Login::None);
     let without_login = bench.file(2);

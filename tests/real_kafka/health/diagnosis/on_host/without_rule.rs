@@ -14,7 +14,7 @@ use crate::harness::operator::{self, Action};
 use crate::harness::polling::require;
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn log_of_kafka_4_shows_the_cause() {
     let mut bench = on_kafka_4();
     let good = bench.file(2);
@@ -35,7 +35,7 @@ fn log_of_kafka_4_shows_the_cause() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn broker_that_passes_all_checks_but_cannot_load_snappy_gets_a_quote() {
     let mut bench = on_zookeeper(Login::None).bench;
     let status = with_file(&bench, "status", 2);
@@ -62,7 +62,7 @@ fn broker_that_passes_all_checks_but_cannot_load_snappy_gets_a_quote() {
 }
 
 #[test]
-#[ignore = "needs a cluster, so only the release tier runs it"]
+#[ignore = "needs a cluster, so only a slice runs it"]
 fn controller_with_a_damaged_log_gets_its_replacement() {
     const DAMAGED: i32 = 3003;
     let kafka = Distribution::fetch(KAFKA);
