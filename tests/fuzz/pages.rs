@@ -18,10 +18,11 @@ use kraft_check::kafka::stream::Stream;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{
-    Depth, Endpoint, Error, Gauge, MetricName, MetricsOwner, NodeKind, Response, Scrape, Snapshot, recording,
+    Endpoint, Error, Gauge, MetricName, MetricsOwner, NodeKind, Response, Scrape, Snapshot, recording,
 };
-use kraft_check::probe::{ContentPlan, Plan, probe};
+use kraft_check::probe::{Plan, probe};
 use libfuzzer_sys::{Corpus, fuzz_target};
+use support::simulated::empty_plan;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::Instant;
 
@@ -74,31 +75,9 @@ fn read(text: &str, metric_names: &[MetricName]) -> Vec<Scrape> {
         METRICS
     };
     let plan = Plan {
-        depth: Depth::Stage,
-        broker_metrics_url: None,
-        controller_metrics_url: None,
-        brokers: Vec::new(),
-        controllers: Vec::new(),
         scrapes: BTreeMap::from([(MetricsOwner::Id(LEADER), url.to_owned())]),
         metric_names: metric_names.to_vec(),
-        prove_cluster_id: false,
-        registration_time: false,
-        interruptions: false,
-        content: ContentPlan::Never,
-        all_settings: false,
-        topic_ids: false,
-        ensemble: false,
-        starts_controllers: false,
-        expected_brokers: None,
-        leaving: None,
-        alone: false,
-        clients: false,
-        zookeeper: None,
-        request_timeout: IN_TIME,
-        page_timeout: IN_TIME,
-        first_response_timeout: None,
-        concurrency: 1,
-        has_untrusted_hosts: false,
+        ..empty_plan(IN_TIME, 1)
     };
     let network = Arc::new(ConnectionPool::new(OnePage(text.to_owned())));
     RUNTIME.with(|runtime| {

@@ -14,12 +14,13 @@ use kraft_check::kafka::connection::Limits;
 use kraft_check::probe::network::TcpNetwork;
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
-use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, Metrics, MetricsOwner, Probe, Snapshot};
-use kraft_check::probe::{ContentPlan, Plan, probe};
+use kraft_check::probe::snapshot::{Error, ErrorKind, Metrics, MetricsOwner, Probe, Snapshot};
+use kraft_check::probe::{Plan, probe};
 use kraft_check::report::Report;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use support::answers;
 use support::answers::leader;
+use support::simulated::empty_plan;
 use tokio::time::Instant;
 
 use crate::wire::hostile_peers::peer;
@@ -129,31 +130,8 @@ fn converse(stream: impl Read + Write, answer: impl Fn(ReceivedRequest) -> (u16,
 /// Probes only this metrics endpoint, as the leader's.
 pub(crate) fn probe_at(url: &str, access: ClientSecurity) -> Probe {
     let plan = Plan {
-        depth: Depth::Stage,
-        broker_metrics_url: None,
-        controller_metrics_url: None,
-        brokers: Vec::new(),
-        controllers: Vec::new(),
         scrapes: BTreeMap::from([(MetricsOwner::Id(LEADER), url.to_owned())]),
-        metric_names: Vec::new(),
-        prove_cluster_id: false,
-        registration_time: false,
-        interruptions: false,
-        content: ContentPlan::Never,
-        all_settings: false,
-        topic_ids: false,
-        ensemble: false,
-        starts_controllers: false,
-        expected_brokers: None,
-        leaving: None,
-        alone: false,
-        clients: false,
-        zookeeper: None,
-        request_timeout: Duration::from_secs(2),
-        page_timeout: Duration::from_secs(2),
-        first_response_timeout: None,
-        concurrency: 1,
-        has_untrusted_hosts: false,
+        ..empty_plan(Duration::from_secs(2), 1)
     };
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()

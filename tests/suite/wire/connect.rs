@@ -1,6 +1,5 @@
 //! Connections over TCP and TLS.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,12 +7,13 @@ use kraft_check::kafka::security::Security;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network, TcpNetwork};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::ClientSecurity;
-use kraft_check::probe::snapshot::{Depth, Endpoint, ErrorKind, Probe};
-use kraft_check::probe::{Address, ContentPlan, Plan, probe};
+use kraft_check::probe::snapshot::{Endpoint, ErrorKind, Probe};
+use kraft_check::probe::{Address, Plan, probe};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use support::ports::async_listener;
+use support::simulated::empty_plan;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::task::AbortHandle;
@@ -75,31 +75,8 @@ async fn probe_with_pool(network: &Arc<ConnectionPool>, port: u16) -> Probe {
         port,
     };
     let plan = Plan {
-        content: ContentPlan::Never,
-        alone: false,
-        depth: Depth::Stage,
-        broker_metrics_url: None,
-        controller_metrics_url: None,
         brokers: vec![Address { id: Some(1), endpoint }],
-        controllers: Vec::new(),
-        scrapes: BTreeMap::new(),
-        metric_names: Vec::new(),
-        prove_cluster_id: false,
-        registration_time: false,
-        interruptions: false,
-        all_settings: false,
-        topic_ids: false,
-        ensemble: false,
-        starts_controllers: false,
-        expected_brokers: None,
-        leaving: None,
-        clients: false,
-        zookeeper: None,
-        request_timeout: Duration::from_secs(5),
-        page_timeout: Duration::from_secs(5),
-        first_response_timeout: None,
-        concurrency: 4,
-        has_untrusted_hosts: false,
+        ..empty_plan(Duration::from_secs(5), 4)
     };
     probe(network, &plan, Instant::now() + Duration::from_secs(10)).await
 }

@@ -9,10 +9,11 @@ use kraft_check::facts::subject::Subject;
 use kraft_check::facts::values::ZkMigrationState;
 use kraft_check::facts::view::ClusterView;
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Depth, Error, ErrorKind, MetricsOwner, Snapshot};
-use kraft_check::probe::{ContentPlan, Plan, probe};
+use kraft_check::probe::snapshot::{Error, ErrorKind, MetricsOwner, Snapshot};
+use kraft_check::probe::{Plan, probe};
 use support::answers;
 use support::answers::leader;
+use support::simulated::empty_plan;
 use tokio::time::Instant;
 
 use crate::harness::in_memory_network::Memory;
@@ -39,31 +40,8 @@ fn why(scrape: &str) -> (ErrorKind, String) {
 /// A snapshot of a live leader whose metrics endpoint returns `page`.
 fn snapshot(scrape: &str) -> Snapshot {
     let plan = Plan {
-        content: ContentPlan::Never,
-        alone: false,
-        depth: Depth::Stage,
-        broker_metrics_url: None,
-        controller_metrics_url: None,
-        brokers: Vec::new(),
-        controllers: Vec::new(),
         scrapes: BTreeMap::from([(MetricsOwner::Id(LEADER), URL.to_owned())]),
-        metric_names: Vec::new(),
-        prove_cluster_id: false,
-        registration_time: false,
-        interruptions: false,
-        all_settings: false,
-        topic_ids: false,
-        ensemble: false,
-        starts_controllers: false,
-        expected_brokers: None,
-        leaving: None,
-        clients: false,
-        zookeeper: None,
-        request_timeout: Duration::from_secs(5),
-        page_timeout: Duration::from_secs(5),
-        first_response_timeout: None,
-        concurrency: 1,
-        has_untrusted_hosts: false,
+        ..empty_plan(Duration::from_secs(5), 1)
     };
     let memory = Memory {
         nodes: BTreeMap::new(),

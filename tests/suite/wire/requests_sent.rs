@@ -18,13 +18,13 @@ use kraft_check::kafka::protocol::RawRequest as Request;
 use kraft_check::probe::network::{HttpRequest, HttpResponse, Network};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::snapshot::{Depth, Endpoint, Error, ErrorKind, Expected, NodeId, NodeKind, Probe};
-use kraft_check::probe::{Address, ContentPlan, Plan, probe};
+use kraft_check::probe::{Address, Plan, probe};
 use kraft_check::questions::migration::gates::FINALIZED;
 use kraft_check::questions::wait::Rules;
 use kraft_check::simulator::{Cluster, Fault, Mode, SharedCluster, answer};
 use support::answers::RULES;
 use support::recordings::{Frames, recorded_frames};
-use support::simulated::{health_plan, plan, refused};
+use support::simulated::{empty_plan, health_plan, plan, refused};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use tokio::time::Instant;
 
@@ -146,31 +146,10 @@ fn probe_phase(case: &Case) -> (Probe, RequestCounts) {
         nodes.values().map(|node| node.0).filter(move |id| range.contains(id))
     };
     let plan = Plan {
-        content: ContentPlan::Never,
-        alone: false,
-        depth: Depth::Stage,
-        broker_metrics_url: None,
-        controller_metrics_url: None,
         brokers: ids(1..=1).map(|id| address(id, false)).collect(),
         controllers: ids(3001..=3003).map(|id| address(id, case.with_ids)).collect(),
-        scrapes: BTreeMap::new(),
-        metric_names: Vec::new(),
         prove_cluster_id: case.prove_cluster_id,
-        registration_time: false,
-        interruptions: false,
-        all_settings: false,
-        topic_ids: false,
-        ensemble: false,
-        starts_controllers: false,
-        expected_brokers: None,
-        leaving: None,
-        clients: false,
-        zookeeper: None,
-        request_timeout: Duration::from_secs(5),
-        page_timeout: Duration::from_secs(5),
-        first_response_timeout: None,
-        concurrency: 8,
-        has_untrusted_hosts: false,
+        ..empty_plan(Duration::from_secs(5), 8)
     };
     let count = Arc::new(Mutex::new(RequestCounts::new()));
     let network = Recorded {

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_check::probe::pool::ConnectionPool;
-use kraft_check::probe::snapshot::{Depth, ErrorKind, MetricsOwner, Node, Probe};
-use kraft_check::probe::{Address, ContentPlan, Plan, probe};
+use kraft_check::probe::snapshot::{ErrorKind, MetricsOwner, Node, Probe};
+use kraft_check::probe::{Address, Plan, probe};
+use support::simulated::empty_plan;
 use tokio::time::Instant;
 
 use crate::harness::in_memory_network::{Behavior, Memory, SILENT_PAGE, address, endpoint, total_response_size};
@@ -15,31 +16,8 @@ const REQUEST: Duration = Duration::from_secs(5);
 
 fn plan(brokers: Vec<Address>) -> Plan {
     Plan {
-        depth: Depth::Stage,
-        broker_metrics_url: None,
-        controller_metrics_url: None,
         brokers,
-        controllers: Vec::new(),
-        scrapes: BTreeMap::new(),
-        metric_names: Vec::new(),
-        prove_cluster_id: false,
-        registration_time: false,
-        interruptions: false,
-        content: ContentPlan::Never,
-        all_settings: false,
-        topic_ids: false,
-        ensemble: false,
-        starts_controllers: false,
-        expected_brokers: None,
-        leaving: None,
-        alone: false,
-        clients: false,
-        zookeeper: None,
-        request_timeout: REQUEST,
-        page_timeout: REQUEST,
-        first_response_timeout: None,
-        concurrency: 8,
-        has_untrusted_hosts: false,
+        ..empty_plan(REQUEST, 8)
     }
 }
 

@@ -1,6 +1,5 @@
 //! Tests the error for each kind of TLS failure, for brokers and controllers, over real sockets.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,11 +8,12 @@ use kraft_check::kafka::security::tls::{Store, TlsSettings, client_config};
 use kraft_check::probe::network::{Network, TcpNetwork};
 use kraft_check::probe::pool::ConnectionPool;
 use kraft_check::probe::security::{ClientSecurity, ZookeeperSecurity};
-use kraft_check::probe::snapshot::{ApiVersions, Depth, Endpoint, Error, ErrorKind, Response};
-use kraft_check::probe::{Address, ContentPlan, Plan, probe};
+use kraft_check::probe::snapshot::{ApiVersions, Endpoint, Error, ErrorKind, Response};
+use kraft_check::probe::{Address, Plan, probe};
 use rcgen::{BasicConstraints, ExtendedKeyUsagePurpose, IsCa, date_time_ymd};
 use rustls::version::{TLS12, TLS13};
 use support::ports::{async_listener, blocking_listener};
+use support::simulated::empty_plan;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::Instant;
 
@@ -44,31 +44,9 @@ async fn ask(settings: &TlsSettings, port: u16) -> [Response<ApiVersions>; 2] {
         },
     };
     let plan = Plan {
-        content: ContentPlan::Never,
-        alone: false,
-        depth: Depth::Stage,
-        broker_metrics_url: None,
-        controller_metrics_url: None,
         brokers: vec![address(1)],
         controllers: vec![address(3001)],
-        scrapes: BTreeMap::new(),
-        metric_names: Vec::new(),
-        prove_cluster_id: false,
-        registration_time: false,
-        interruptions: false,
-        all_settings: false,
-        topic_ids: false,
-        ensemble: false,
-        starts_controllers: false,
-        expected_brokers: None,
-        leaving: None,
-        clients: false,
-        zookeeper: None,
-        request_timeout: Duration::from_secs(5),
-        page_timeout: Duration::from_secs(5),
-        first_response_timeout: None,
-        concurrency: 4,
-        has_untrusted_hosts: false,
+        ..empty_plan(Duration::from_secs(5), 4)
     };
     let probe = probe(&network, &plan, Instant::now() + Duration::from_secs(10)).await;
     let answers: Vec<_> = probe.nodes.into_iter().map(|node| node.api_versions).collect();

@@ -215,9 +215,6 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
     };
     let scrape = |id: &NodeId| (MetricsOwner::Id(*id), format!("http://simulated.example/{id}"));
     Plan {
-        depth: Depth::Stage,
-        broker_metrics_url: None,
-        controller_metrics_url: None,
         brokers: brokers.iter().map(|id| address(None, *id)).collect(),
         controllers: controllers.iter().map(|id| address(Some(*id), *id)).collect(),
         scrapes: controllers
@@ -225,25 +222,7 @@ pub fn plan(brokers: &BTreeSet<NodeId>, controllers: &BTreeSet<NodeId>, with_pag
             .filter(|_| with_pages)
             .map(scrape)
             .collect::<BTreeMap<_, _>>(),
-        metric_names: Vec::new(),
-        prove_cluster_id: false,
-        registration_time: false,
-        interruptions: false,
-        content: ContentPlan::Never,
-        all_settings: false,
-        topic_ids: false,
-        ensemble: false,
-        starts_controllers: false,
-        expected_brokers: None,
-        leaving: None,
-        alone: false,
-        clients: false,
-        zookeeper: None,
-        request_timeout: Duration::from_secs(1),
-        page_timeout: Duration::from_secs(1),
-        first_response_timeout: None,
-        concurrency: 64,
-        has_untrusted_hosts: false,
+        ..empty_plan(Duration::from_secs(1), 64)
     }
 }
 
@@ -295,4 +274,35 @@ pub async fn probe_at(network: &Arc<ConnectionPool>, plan: &Plan) -> Probe {
 
 pub fn refused() -> kafka::Error {
     kafka::Error::new(ErrorKind::Refused, "connection refused")
+}
+
+/// Asks nobody, at the depth of a stage.
+pub fn empty_plan(timeout: Duration, concurrency: usize) -> Plan {
+    Plan {
+        depth: Depth::Stage,
+        brokers: Vec::new(),
+        controllers: Vec::new(),
+        expected_brokers: None,
+        scrapes: BTreeMap::new(),
+        broker_metrics_url: None,
+        controller_metrics_url: None,
+        metric_names: Vec::new(),
+        prove_cluster_id: false,
+        registration_time: false,
+        interruptions: false,
+        content: ContentPlan::Never,
+        topic_ids: false,
+        ensemble: false,
+        all_settings: false,
+        leaving: None,
+        starts_controllers: false,
+        clients: false,
+        alone: false,
+        zookeeper: None,
+        request_timeout: timeout,
+        page_timeout: timeout,
+        first_response_timeout: None,
+        concurrency,
+        has_untrusted_hosts: false,
+    }
 }
