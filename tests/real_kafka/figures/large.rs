@@ -22,8 +22,8 @@ const PATIENCE: Duration = Duration::from_mins(20);
 const COMMON: &str = "super.users=User:ANONYMOUS\nmetrics.jmx.exclude=.*\nbroker.session.timeout.ms=60000\n\
     zookeeper.session.timeout.ms=40000\n";
 
-/// Writes a config file of kraft-check to `KRAFT_CHECK_FIGURES`: before the migration, and during the dual write. Each
-/// phase ends when that file is deleted.
+/// Writes a config file of kraft-check to `KRAFT_CHECK_FIGURES` during the dual write, and ends when that file
+/// is deleted.
 #[test]
 #[ignore = "not a test: used by sh tests/figures/run.sh"]
 fn a_cluster_to_be_measured() {
@@ -31,11 +31,9 @@ fn a_cluster_to_be_measured() {
     let file = PathBuf::from(variable("KRAFT_CHECK_FIGURES"));
     let disk = tempfile::tempdir_in("/dev/shm").expect("a directory in memory");
     let mut lab = start_brokers(disk.path());
-    fill(
-        &lab,
-        disk.path(),
-        variable("KRAFT_CHECK_FIGURES_TOPICS").parse().expect("a number"),
-    );
+    let topics: usize = variable("KRAFT_CHECK_FIGURES_TOPICS").parse().expect("a number");
+    let names = Vec::from_iter((0..topics).map(|number| format!("team.service.events-{number}")));
+    fill(&lab, disk.path(), &names);
     let brokers = BROKERS.map(|id| format!("\"{id}@{}\"", lab.broker(id))).join(", ");
     let config = format!(
         "bootstrap-server = [{brokers}]\nexpect-brokers = \"1-3\"\n# zookeeper = \"{}\"\n# file = \"{}\"\n",
@@ -43,10 +41,16 @@ fn a_cluster_to_be_measured() {
         lab.file(3).display()
     );
     await_answer(&lab, "health");
-    publish(&file, &config);
 
     let voters = migrate(&mut lab);
-    await_answer(&lab, "stage brokers-in-migration --health");
+    await_answer(&lab, "stage brokers-in-migration");
+    // After a common start, the migration copies partitions that have no leader yet, and KRaft leaves them so.
+    for names in names.chunks(TOPICS_AT_ONCE * 10) {
+        eventually(PATIENCE, || {
+            content::elect_leaders(lab.broker(1), names, PARTITIONS).map_err(|error| error.to_string())
+        });
+    }
+    await_answer(&lab, "health");
     publish(&file, &format!("{config}bootstrap-controller = [\"{voters}\"]\n"));
 }
 
@@ -64,10 +68,9 @@ fn start_brokers(disk: &Path) -> Lab {
     lab
 }
 
-fn fill(lab: &Lab, disk: &Path, topics: usize) {
+fn fill(lab: &Lab, disk: &Path, names: &[String]) {
     let controller = lab.broker(ask::metadata(lab.broker(1)).expect("metadata").controller_id.0);
-    let names = Vec::from_iter((0..topics).map(|number| format!("team.service.events-{number}")));
-    let users = Vec::from_iter((0..topics * 2 / 5).map(|number| format!("app-{number}")));
+    let users = Vec::from_iter((0..names.len() * 2 / 5).map(|number| format!("app-{number}")));
     let mut brokers = BROKERS.into_iter().cycle();
     for names in names.chunks(TOPICS_AT_ONCE) {
         let layout = |name: &String| {

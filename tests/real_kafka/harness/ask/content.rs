@@ -1,15 +1,17 @@
 //! Changes settings, quotas, ACLs and partitions. Kafka's own tools would take seconds for each change.
 
+use std::io;
 use std::net::SocketAddr;
 
 use kafka_protocol::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use kafka_protocol::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::create_partitions_request::CreatePartitionsTopic;
+use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
 use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::{
     AlterClientQuotasRequest, AlterUserScramCredentialsRequest, CreateAclsRequest, CreatePartitionsRequest,
-    IncrementalAlterConfigsRequest, TopicName,
+    ElectLeadersRequest, IncrementalAlterConfigsRequest, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -93,6 +95,17 @@ pub(crate) fn allow_all(broker: SocketAddr, topics: &[String], users: &[String])
         .flat_map(|topic| users.iter().flat_map(move |user| acl(topic, user)));
     let answer = ask(broker, 3, &CreateAclsRequest::default().with_creations(acls.collect())).expect("a response");
     assert!(answer.results.iter().all(|it| it.error_code == 0), "{answer:?}");
+}
+
+/// Asks for the preferred leaders. Only `Metadata` shows the result.
+pub(crate) fn elect_leaders(broker: SocketAddr, topics: &[String], partitions: i32) -> io::Result<()> {
+    let of_topic = |name: &String| {
+        TopicPartitions::default()
+            .with_topic(TopicName(text(name)))
+            .with_partitions((0..partitions).collect())
+    };
+    let request = ElectLeadersRequest::default().with_topic_partitions(Some(topics.iter().map(of_topic).collect()));
+    ask(broker, 2, &request).map(drop)
 }
 
 /// No client can log in with these credentials.
