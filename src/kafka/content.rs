@@ -118,10 +118,13 @@ pub struct Acl {
 }
 
 impl Acl {
-    /// Up to Kafka 3.8.0, the controllers accept `alice` for `User:alice`. ZooKeeper's format and `kafka-acls.sh` don't
-    /// (`ZkAclMigrationClient.writeResourceAcls`).
     pub(crate) fn has_principal_type(&self) -> bool {
-        self.principal.contains(':')
+        has_type(&self.principal)
+    }
+
+    /// The name of the resource is the name of its znode, without any escaping (`ZkAclStore.path`).
+    pub(crate) fn fits_in_zookeeper(resource: &str, principal: &str) -> bool {
+        is_znode_name(resource) && has_type(principal)
     }
 }
 
@@ -195,11 +198,10 @@ impl Item {
         }
     }
 
-    /// The name of an ACL's resource is the name of its znode, without any escaping (`ZkAclStore.path`). And
     /// `KRaftMigrationZkWriter.handleConfigsSnapshot` throws an exception for a subscription.
     pub fn fits_in_zookeeper(&self) -> bool {
         match self {
-            Self::Acl(acl) => is_znode_name(&acl.resource) && acl.has_principal_type(),
+            Self::Acl(acl) => Acl::fits_in_zookeeper(&acl.resource, &acl.principal),
             Self::Subscription { .. } => false,
             _ => true,
         }
@@ -334,6 +336,12 @@ pub(crate) fn replicas_checksum(partition: i32, replicas: &[NodeId]) -> u32 {
     numbers.fold(0, |checksum, number| {
         crc32c::crc32c_append(checksum, &number.to_be_bytes())
     })
+}
+
+/// Up to Kafka 3.8.0, the controllers accept `alice` for `User:alice`. ZooKeeper's format and `kafka-acls.sh` don't
+/// (`ZkAclMigrationClient.writeResourceAcls`).
+fn has_type(principal: &str) -> bool {
+    principal.contains(':')
 }
 
 /// `PathUtils.validatePath` of ZooKeeper. It sees the characters above U+FFFF as surrogates, which it refuses.

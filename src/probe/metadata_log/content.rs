@@ -212,18 +212,6 @@ fn changed(state: &PartitionState, isr: Option<Vec<NodeId>>, leader: Option<Node
     }
 }
 
-/// Whether the record can create or delete something that ZooKeeper can't store.
-pub(crate) fn concerns_unstorable(record: &ContentRecord) -> bool {
-    match record {
-        ContentRecord::Set(item, _) | ContentRecord::Acl(_, item) => !item.fits_in_zookeeper(),
-        ContentRecord::RemoveAcl(_) => true,
-        ContentRecord::Topic { .. }
-        | ContentRecord::RemoveTopic(_)
-        | ContentRecord::Partition { .. }
-        | ContentRecord::PartitionChange { .. } => false,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

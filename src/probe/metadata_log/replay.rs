@@ -7,10 +7,10 @@ use std::fmt::Display;
 
 use crate::kafka::protocol;
 use crate::kafka::protocol::records::content::{
-    ACL, CLIENT_QUOTA, CONFIG, ContentRecord, REMOVE_ACL, REMOVE_TOPIC, SCRAM_CREDENTIAL, TOPIC,
+    ACL, CLIENT_QUOTA, CONFIG, ContentRecord, REMOVE_TOPIC, SCRAM_CREDENTIAL, TOPIC,
 };
 use crate::kafka::protocol::{Batch, RawRecord, Record, RecordEndpoint, SnapshotId};
-use crate::probe::metadata_log::content::{ContentImage, concerns_unstorable};
+use crate::probe::metadata_log::content::ContentImage;
 use crate::probe::snapshot::content::{KraftContent, check_size};
 use crate::probe::snapshot::log::MIGRATION;
 use crate::probe::snapshot::{
@@ -256,14 +256,12 @@ impl Replay {
             }
             _ => {}
         }
-        let is_all = self.content_written.is_some();
-        let is_needed = is_all || [CONFIG, ACL, REMOVE_ACL].contains(&key) && self.image.is_dual_write();
-        let record = if is_needed {
-            ContentRecord::read(raw).map_err(malformed)?
-        } else {
-            None
-        };
-        let Some(record) = record.filter(|record| is_all || concerns_unstorable(record)) else {
+        let is_needed = self.content_written.is_some()
+            || self.image.is_dual_write() && ContentRecord::concerns_unstorable(raw).map_err(malformed)?;
+        if !is_needed {
+            return Ok(());
+        }
+        let Some(record) = ContentRecord::read(raw).map_err(malformed)? else {
             return Ok(());
         };
         let pending_at = offset.filter(|offset| self.content_written.is_some_and(|written| *offset > written));

@@ -19,7 +19,7 @@ pub(crate) const REMOVE_TOPIC: u32 = 9;
 pub(crate) const SCRAM_CREDENTIAL: u32 = 11;
 pub(crate) const CLIENT_QUOTA: u32 = 14;
 pub(crate) const ACL: u32 = 18;
-pub(crate) const REMOVE_ACL: u32 = 19;
+const REMOVE_ACL: u32 = 19;
 const REMOVE_SCRAM_CREDENTIAL: u32 = 22;
 
 // `ConfigResource.Type`
@@ -65,9 +65,7 @@ impl ContentRecord {
     /// `None` for any other record. `raw` must not be a control record. Later fields of a record aren't read.
     pub fn read(raw: &RawRecord<'_>) -> Result<Option<Self>, Malformed> {
         let fields = &mut Reader::flexible(raw.value.unwrap_or_default());
-        let _ = fields.varint()?;
-        let key = fields.varint()?;
-        let version = fields.varint()?;
+        let (key, version) = key_and_version(fields)?;
         let (newest, read): (u32, ReadFields) = match key {
             TOPIC => (0, topic),
             PARTITION => (2, partition),
@@ -90,6 +88,26 @@ impl ContentRecord {
         }
         read(fields)
     }
+
+    /// Whether the record can create or delete something that ZooKeeper can't store. This copies no text.
+    pub(crate) fn concerns_unstorable(raw: &RawRecord<'_>) -> Result<bool, Malformed> {
+        let fields = &mut Reader::flexible(raw.value.unwrap_or_default());
+        Ok(match key_and_version(fields)? {
+            (CONFIG, 0) => fields.byte()? == CLIENT_METRICS_RESOURCE,
+            (ACL, 0) => {
+                fields.take(17)?; // Id, ResourceType
+                let resource = fields.text()?;
+                fields.take(1)?; // PatternType
+                !Acl::fits_in_zookeeper(resource, fields.text()?)
+            }
+            (key, _) => [CONFIG, ACL, REMOVE_ACL].contains(&key),
+        })
+    }
+}
+
+fn key_and_version(fields: &mut Reader<'_>) -> Result<(u32, u32), Malformed> {
+    let _frame_version = fields.varint()?;
+    Ok((fields.varint()?, fields.varint()?))
 }
 
 type Parsed = Result<Option<ContentRecord>, Malformed>;
