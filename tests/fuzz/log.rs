@@ -10,8 +10,8 @@ use std::slice::from_ref;
 use std::{env, fs};
 
 use kraft_check::kafka::protocol::{
-    Batch, BrokerRegistrationChange, FETCH_MAX, Malformed, Record, RecordEndpoint, RegisterBroker, RegisterController,
-    batch_size, encode_batch,
+    Batch, BrokerRegistrationChange, FETCH_MAX, Record, RecordEndpoint, RegisterBroker, RegisterController, batch_size,
+    encode_batch,
 };
 use libfuzzer_sys::{Corpus, fuzz_target};
 
@@ -53,7 +53,7 @@ fn read(bytes: &[u8]) -> bool {
             // Only the record type is kept, and control records number their types differently.
             Ok(Record::Other(_)) => {}
             Ok(record) => kept.push(record),
-            Err(Malformed { at, .. }) => assert!(at <= bytes.len()),
+            Err(malformed) => assert!(malformed.at <= bytes.len()),
         }
     }
     for record in kept {
