@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::kafka::NodeId;
+use crate::kafka::model::topics::Replicas;
 use crate::text::names::quoted;
 
 /// The name of a default setting or quota, as in ZooKeeper and in the output of `kafka-configs.sh`.
@@ -77,7 +78,7 @@ pub enum Value {
 pub struct PartitionState {
     /// −1 if the partition has no leader.
     pub leader: NodeId,
-    pub isr: Vec<NodeId>,
+    pub isr: Replicas,
     pub leader_epoch: i32,
     /// In ZooKeeper, this is the version of the znode with the state.
     pub partition_epoch: i32,

@@ -4,7 +4,6 @@ use std::mem::take;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::kafka::model::topics::Replicas;
 use crate::probe::pool::ProbeContext;
 use crate::probe::snapshot::content::{Contents, Item, KraftContent, OutdatedState, PartitionState, ZookeeperContent};
 use crate::probe::snapshot::{ApiVersions, Depth, Error, MetadataLog, Node, NodeKind, Response, Znodes};
@@ -134,7 +133,7 @@ fn take_outdated_states(zookeeper: &mut ZookeeperContent, kraft: &mut KraftConte
 /// A higher version is normal, because each new active controller writes the znodes again.
 fn is_behind(stored: &PartitionState, current: &PartitionState) -> bool {
     let roles = |state: &PartitionState| {
-        let mut isr = Replicas::from(state.isr.as_slice());
+        let mut isr = state.isr.clone();
         isr.sort_unstable();
         (state.leader, isr)
     };

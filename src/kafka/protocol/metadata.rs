@@ -9,7 +9,7 @@ use foldhash::quality::RandomState;
 use kafka_protocol::messages::MetadataRequest;
 
 use crate::kafka::model::topics::{
-    AssignedReplica, IdentifiedTopic, LeaderEpochs, LedPartitions, Partition, PartitionEpoch, Replicas, Topics,
+    AssignedReplica, IdentifiedTopic, LeaderEpochs, LedPartitions, Partition, PartitionEpoch, Topics,
 };
 use crate::kafka::model::{BrokerList, Metadata};
 use crate::kafka::protocol::metadata::summary::Summary;
@@ -300,11 +300,10 @@ fn topics_after_controller_id(reader: &mut Reader<'_>, version: i16) -> Result<T
     let mut partition = Partition::default();
     let count = each_topic(reader, version, |reader| {
         let (error_code, name) = topic_start(reader, version)?;
-        partition.topic = topic_name(name);
-        summary.begin_topic(&partition.topic, error_code)?;
+        summary.begin_topic(&topic_name(name), error_code)?;
         for _ in 0..reader.count()? {
             read_partition(reader, version, &mut partition)?;
-            summary.add_partition(&partition)?;
+            summary.add_partition(&mut partition)?;
         }
         summary.end_topic();
         Ok(())
@@ -376,17 +375,11 @@ fn read_partition(reader: &mut Reader<'_>, version: i16, partition: &mut Partiti
     partition.index = reader.int()?;
     partition.leader = reader.int()?;
     let epoch = (version >= FIRST_WITH_EPOCH).then(|| reader.int()).transpose()?;
-    read_replicas(reader, &mut partition.replicas)?;
-    read_replicas(reader, &mut partition.isr)?;
+    partition.replicas = reader.replicas()?;
+    partition.isr = reader.replicas()?;
     if version >= 5 {
-        read_replicas(reader, &mut partition.offline)?;
+        partition.offline = reader.replicas()?;
     }
     reader.tags()?;
     Ok(epoch)
-}
-
-fn read_replicas(reader: &mut Reader<'_>, replicas: &mut Replicas) -> Result<(), Malformed> {
-    replicas.clear();
-    replicas.extend(reader.each_int()?);
-    Ok(())
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::kafka::content::replicas_checksum;
+use crate::kafka::model::topics::Replicas;
 use crate::kafka::protocol;
 use crate::kafka::protocol::records::content::ContentRecord;
 use crate::probe::snapshot::NodeId;
@@ -203,7 +204,7 @@ impl ContentImage {
 }
 
 /// The record has no epochs, because every reader counts them (`PartitionRegistration.merge`).
-fn changed(state: &PartitionState, isr: Option<Vec<NodeId>>, leader: Option<NodeId>) -> PartitionState {
+fn changed(state: &PartitionState, isr: Option<Replicas>, leader: Option<NodeId>) -> PartitionState {
     PartitionState {
         leader: leader.unwrap_or(state.leader),
         isr: isr.unwrap_or_else(|| state.isr.clone()),
@@ -222,7 +223,7 @@ mod tests {
         let index = 0;
         let state = PartitionState {
             leader: 1,
-            isr: vec![1, 2],
+            isr: [1, 2].into(),
             leader_epoch: 4,
             partition_epoch: 9,
         };
@@ -242,18 +243,18 @@ mod tests {
             ContentRecord::Partition {
                 topic,
                 index,
-                replicas: vec![1, 2],
+                replicas: [1, 2].into(),
                 state,
             },
-            change(Some(vec![2]), Some(2)),
-            change(Some(vec![2, 1]), None),
+            change(Some([2].into()), Some(2)),
+            change(Some([2, 1].into()), None),
             change(None, None),
         ] {
             image.apply(record, None, true);
         }
         let expected = PartitionState {
             leader: 2,
-            isr: vec![2, 1],
+            isr: [2, 1].into(),
             leader_epoch: 5,
             partition_epoch: 12,
         };

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 
 use crate::kafka::connection::Limits;
 use crate::kafka::content::{DEFAULT_ENTITY, OPERATIONS, PERMISSIONS, RESOURCE_TYPES, replicas_checksum};
-use crate::kafka::model::topics::IdentifiedTopic;
+use crate::kafka::model::topics::{IdentifiedTopic, Replicas};
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::content::{
     Acl, ByPartition, Item, Kind, PartitionState, StateZnode, Value, ZookeeperContent, check_size,
@@ -453,7 +453,7 @@ fn usual_spelling(word: &str, words: &[&str]) -> String {
 struct TopicData {
     topic_id: Option<Arc<str>>,
     #[serde(default)]
-    partitions: BTreeMap<i32, Vec<NodeId>>,
+    partitions: BTreeMap<i32, Replicas>,
 }
 
 #[derive(Deserialize)]
@@ -464,7 +464,7 @@ struct TopicIdData {
 #[derive(Deserialize)]
 struct StateData {
     leader: NodeId,
-    isr: Vec<NodeId>,
+    isr: Replicas,
     leader_epoch: i32,
     controller_epoch: i32,
 }

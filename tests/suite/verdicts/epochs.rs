@@ -80,7 +80,7 @@ fn repair_writes_the_current_state_once_for_each_missing_version() {
                 zookeeper.controller_epoch,
                 zookeeper.state.partition_epoch,
             ) = (name.into(), 3, 7, version);
-            (kraft.leader, kraft.isr, kraft.leader_epoch, kraft.partition_epoch) = (2, vec![2, 1], 9, epoch);
+            (kraft.leader, kraft.isr, kraft.leader_epoch, kraft.partition_epoch) = (2, [2, 1].into(), 9, epoch);
         }
         shell_input(&rollback(None, &snapshot))
     };

@@ -2,6 +2,7 @@
 //! replicas, so that memory stays small. Nothing is left out: a response above a limit is refused as a whole.
 
 use std::collections::BTreeMap;
+use std::mem::take;
 use std::sync::Arc;
 
 use foldhash::HashMap;
@@ -57,7 +58,8 @@ impl Summary {
         Ok(())
     }
 
-    pub(super) fn add_partition(&mut self, partition: &Partition) -> Result<(), Error> {
+    /// Takes the lists out of the partition.
+    pub(super) fn add_partition(&mut self, partition: &mut Partition) -> Result<(), Error> {
         self.count_entry()?;
         self.partitions += 1;
         let lists = [&partition.replicas, &partition.isr, &partition.offline];
@@ -73,11 +75,17 @@ impl Summary {
             return Err(Error::above_limit("the cluster has", BROKERS_MAX, "brokers"));
         }
         if is_healthy(partition) {
-            let mut replicas = Replicas::from(partition.replicas.as_slice());
+            let mut replicas = take(&mut partition.replicas);
             replicas.sort_unstable();
             self.replica_sets.push(replicas);
         } else {
-            self.degraded.push(partition.clone());
+            self.degraded.push(Partition {
+                topic: Arc::clone(&self.topic),
+                replicas: take(&mut partition.replicas),
+                isr: take(&mut partition.isr),
+                offline: take(&mut partition.offline),
+                ..*partition
+            });
         }
         Ok(())
     }
@@ -89,9 +97,7 @@ impl Summary {
         for sets in sets.chunk_by(|one, other| one.len() == other.len()) {
             let width = sets.first().map_or(0, Replicas::len);
             let mut brokers = Vec::with_capacity(width * sets.len());
-            for set in sets {
-                brokers.extend_from_slice(set);
-            }
+            brokers.extend(sets.iter().flatten());
             self.placement.push(Placement {
                 topic: Arc::clone(&self.topic),
                 width,

@@ -7,6 +7,7 @@ use crate::kafka::NodeId;
 use crate::kafka::content::{
     Acl, DEFAULT_ENTITY, Item, OPERATIONS, PERMISSIONS, PartitionState, RESOURCE_TYPES, Value,
 };
+use crate::kafka::model::topics::Replicas;
 use crate::kafka::protocol::batches::RawRecord;
 use crate::kafka::protocol::reader::{Malformed, Reader};
 
@@ -44,15 +45,15 @@ pub enum ContentRecord {
     Partition {
         topic: [u8; 16],
         index: i32,
-        replicas: Vec<NodeId>,
+        replicas: Replicas,
         state: PartitionState,
     },
     /// `None` leaves a value as it is.
     PartitionChange {
         topic: [u8; 16],
         index: i32,
-        replicas: Option<Vec<NodeId>>,
-        isr: Option<Vec<NodeId>>,
+        replicas: Option<Replicas>,
+        isr: Option<Replicas>,
         leader: Option<NodeId>,
     },
     /// `None` removes the item.
@@ -123,10 +124,10 @@ fn topic(fields: &mut Reader<'_>) -> Parsed {
 fn partition(fields: &mut Reader<'_>) -> Parsed {
     let index = fields.int()?;
     let topic = fields.uuid()?;
-    let replicas = fields.ints()?;
-    let isr = fields.ints()?;
-    fields.ints()?; // RemovingReplicas
-    fields.ints()?; // AddingReplicas
+    let replicas = fields.replicas()?;
+    let isr = fields.replicas()?;
+    fields.replicas()?; // RemovingReplicas
+    fields.replicas()?; // AddingReplicas
     let state = PartitionState {
         leader: fields.int()?,
         isr,
@@ -145,8 +146,8 @@ fn partition_change(fields: &mut Reader<'_>) -> Parsed {
     let index = fields.int()?;
     let topic = fields.uuid()?;
     let [isr, leader, replicas] = fields.tagged([ISR_TAG, LEADER_TAG, REPLICAS_TAG])?;
-    let isr = Reader::field(isr, Reader::ints)?;
-    let replicas = Reader::field(replicas, Reader::ints)?;
+    let isr = Reader::field(isr, Reader::replicas)?;
+    let replicas = Reader::field(replicas, Reader::replicas)?;
     Ok(Some(ContentRecord::PartitionChange {
         topic,
         index,
