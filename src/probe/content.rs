@@ -108,25 +108,26 @@ fn is_migration_due(log: &MetadataLog, nodes: &Nodes) -> bool {
 
 /// Compares only topics with the same id and replicas on both sides, because no other state would fit into ZooKeeper.
 fn take_outdated_states(zookeeper: &mut ZookeeperContent, kraft: &mut KraftContent) -> Vec<OutdatedState> {
-    let mut of_kraft = take(&mut kraft.states);
+    let of_kraft = take(&mut kraft.states);
     let mut outdated = Vec::new();
-    for (topic, znodes) in take(&mut zookeeper.states) {
-        let item = Item::Topic(Arc::clone(&topic));
-        let is_same_topic = zookeeper.items.get(&item) == kraft.items.get(&item);
-        let mut states = of_kraft.remove(&topic).unwrap_or_default();
-        if !is_same_topic {
+    for znodes in take(&mut zookeeper.states).chunk_by(|(one, ..), (other, ..)| Arc::ptr_eq(one, other)) {
+        let Some((topic, states)) = znodes.first().and_then(|(topic, ..)| of_kraft.get_key_value(topic)) else {
             continue;
-        }
-        for (index, znode) in znodes {
-            let kraft = states.remove(&index).filter(|state| is_behind(&znode.state, state));
+        };
+        for (_, index, znode) in znodes {
+            let kraft = states.get(index).filter(|state| is_behind(&znode.state, state));
             outdated.extend(kraft.map(|kraft| OutdatedState {
-                topic: Arc::clone(&topic),
-                index,
-                zookeeper: znode,
-                kraft,
+                topic: Arc::clone(topic),
+                index: *index,
+                zookeeper: znode.clone(),
+                kraft: kraft.clone(),
             }));
         }
     }
+    outdated.retain(|state| {
+        let item = Item::Topic(Arc::clone(&state.topic));
+        zookeeper.items.get(&item) == kraft.items.get(&item)
+    });
     outdated
 }
 

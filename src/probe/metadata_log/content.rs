@@ -15,8 +15,8 @@ const ENTRY_BYTES: usize = 24;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ContentImage {
-    topics: BTreeMap<[u8; 16], Topic>,
-    acls: BTreeMap<[u8; 16], Item>,
+    topics: BTreeMap<u128, Topic>,
+    acls: BTreeMap<u128, Item>,
     /// Settings, quotas and users.
     others: BTreeMap<Item, Value>,
     /// The offset of the last change, for the items that ZooKeeper might not have yet.
@@ -87,7 +87,7 @@ impl ContentImage {
         }
     }
 
-    fn add_topic(&mut self, id: [u8; 16], name: Arc<str>) -> Item {
+    fn add_topic(&mut self, id: u128, name: Arc<str>) -> Item {
         let item = Item::Topic(Arc::clone(&name));
         self.memory_bytes += item.memory_bytes(&Value::Present);
         self.topics.insert(
@@ -101,7 +101,7 @@ impl ContentImage {
         item
     }
 
-    fn set_replicas(&mut self, topic: [u8; 16], index: i32, replicas: &[NodeId]) -> Option<Item> {
+    fn set_replicas(&mut self, topic: u128, index: i32, replicas: &[NodeId]) -> Option<Item> {
         let topic = self.topics.get_mut(&topic)?;
         let is_new = topic
             .partitions
@@ -111,7 +111,7 @@ impl ContentImage {
         Some(Item::Topic(Arc::clone(&topic.name)))
     }
 
-    fn set_state(&mut self, topic: [u8; 16], index: i32, state: PartitionState) {
+    fn set_state(&mut self, topic: u128, index: i32, state: PartitionState) {
         let Some(topic) = self.topics.get_mut(&topic) else {
             return;
         };
@@ -122,7 +122,7 @@ impl ContentImage {
             .saturating_sub(previous.as_ref().map_or(0, PartitionState::memory_bytes));
     }
 
-    fn remove_topic(&mut self, id: [u8; 16]) -> Option<Item> {
+    fn remove_topic(&mut self, id: u128) -> Option<Item> {
         let Topic {
             name,
             partitions,
@@ -179,7 +179,7 @@ impl ContentImage {
     pub(crate) fn to_content(&self, written: i64) -> KraftContent {
         let topics = self.topics.iter().map(|(id, Topic { name, partitions, .. })| {
             let value = Value::Topic {
-                id: Some(protocol::uuid(*id).into()),
+                id: Some(protocol::uuid(id.to_be_bytes()).into()),
                 partitions: u32::try_from(partitions.len()).unwrap_or(u32::MAX),
                 replicas: partitions.values().fold(0, |sum, checksum| sum.wrapping_add(*checksum)),
             };
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn every_change_raises_the_partition_epoch_and_a_named_leader_the_leader_epoch() {
-        let topic = [1; 16];
+        let topic = 1;
         let index = 0;
         let state = PartitionState {
             leader: 1,

@@ -57,9 +57,6 @@ impl StateZnode {
     }
 }
 
-/// Values by topic and partition index.
-pub type ByPartition<T> = BTreeMap<Arc<str>, BTreeMap<i32, T>>;
-
 impl Contents {
     /// Whether both sides were read, and ZooKeeper has exactly what KRaft has.
     pub(crate) fn are_equal(&self) -> bool {
@@ -101,9 +98,9 @@ pub struct ZookeeperContent {
     /// The children of `/brokers/topics/TOPIC/partitions`, if they aren't exactly the partitions of the topic's znode.
     /// `None` if there is no such znode. Only valid together with the content of KRaft.
     pub partition_znodes: BTreeMap<Arc<str>, Option<BTreeSet<u32>>>,
-    /// Not recorded, because [`Contents::outdated_states`] has what matters.
+    /// Sorted by topic and index. Not recorded, because [`Contents::outdated_states`] has what matters.
     #[serde(skip)]
-    pub states: ByPartition<StateZnode>,
+    pub states: Vec<(Arc<str>, i32, StateZnode)>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -114,7 +111,7 @@ pub struct KraftContent {
     pub pending: BTreeSet<Item>,
     /// The states of the partitions aren't recorded, because [`Contents::outdated_states`] has what matters.
     #[serde(skip)]
-    pub states: ByPartition<PartitionState>,
+    pub states: BTreeMap<Arc<str>, BTreeMap<i32, PartitionState>>,
 }
 
 pub(crate) fn check_size(memory_bytes: usize) -> Result<(), Error> {

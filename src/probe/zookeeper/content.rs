@@ -13,7 +13,7 @@ use crate::kafka::content::{DEFAULT_ENTITY, OPERATIONS, PERMISSIONS, RESOURCE_TY
 use crate::kafka::model::topics::{IdentifiedTopic, Replicas};
 use crate::probe::ContentPlan;
 use crate::probe::snapshot::content::{
-    Acl, ByPartition, Item, Kind, PartitionState, StateZnode, Value, ZookeeperContent, check_size,
+    Acl, Item, Kind, PartitionState, StateZnode, Value, ZookeeperContent, check_size,
 };
 use crate::probe::snapshot::topic_ids::TopicZnode;
 use crate::probe::snapshot::{Error, ErrorKind, NodeId};
@@ -117,7 +117,7 @@ struct Found {
     items: Vec<(Item, Value)>,
     denied: BTreeSet<Kind>,
     partition_znodes: BTreeMap<Arc<str>, Option<BTreeSet<u32>>>,
-    states: ByPartition<StateZnode>,
+    states: Vec<(Arc<str>, i32, StateZnode)>,
     /// How many were read.
     znodes: usize,
     memory_bytes: usize,
@@ -208,22 +208,27 @@ impl ContentReader<'_> {
 
     async fn partition_znodes(&mut self, counts: &BTreeMap<Arc<str>, u32>) -> Result<(), Error> {
         let kinds = &[Kind::Topics, Kind::TopicSettings];
-        let names: Vec<Arc<str>> = counts.keys().cloned().collect();
-        let path = |name: &Arc<str>| format!("/brokers/topics/{name}/partitions");
-        self.request_each(Operation::Children, &names, path, kinds, |found, name, znode| {
-            let indexes: Option<BTreeSet<u32>> = znode
-                .children()?
-                .map(|names| names.iter().filter_map(|name| name.parse().ok()).collect());
-            let count = counts.get(name).copied().unwrap_or_default();
-            if !indexes
-                .as_ref()
-                .is_some_and(|indexes| indexes.iter().copied().eq(0..count))
-            {
-                found.count(NAME_BYTES * (1 + indexes.as_ref().map_or(0, BTreeSet::len)))?;
-                found.partition_znodes.insert(Arc::clone(name), indexes);
-            }
-            Ok(())
-        })
+        let topics = Vec::from_iter(counts);
+        let path = |(name, _): &(&Arc<str>, _)| format!("/brokers/topics/{name}/partitions");
+        self.request_each(
+            Operation::Children,
+            &topics,
+            path,
+            kinds,
+            |found, &(name, &count), znode| {
+                let indexes: Option<BTreeSet<u32>> = znode
+                    .children()?
+                    .map(|names| names.iter().filter_map(|name| name.parse().ok()).collect());
+                if !indexes
+                    .as_ref()
+                    .is_some_and(|indexes| indexes.iter().copied().eq(0..count))
+                {
+                    found.count(NAME_BYTES * (1 + indexes.as_ref().map_or(0, BTreeSet::len)))?;
+                    found.partition_znodes.insert(Arc::clone(name), indexes);
+                }
+                Ok(())
+            },
+        )
         .await
     }
 
@@ -245,7 +250,7 @@ impl ContentReader<'_> {
                     return Ok(());
                 };
                 found.count(znode.state.memory_bytes())?;
-                found.states.entry(Arc::clone(topic)).or_default().insert(*index, znode);
+                found.states.push((Arc::clone(topic), *index, znode));
                 Ok(())
             },
         )
@@ -389,7 +394,13 @@ impl ContentReader<'_> {
             limits,
             found,
         } = self;
-        let path = |name: &T| format!("{chroot}{}", path(name));
+        let path = |name: &T| {
+            if chroot.is_empty() {
+                path(name)
+            } else {
+                format!("{chroot}{}", path(name))
+            }
+        };
         let known = found.znodes + names.len();
         let handle = |name: &T, znode| {
             found.znodes += 1;

@@ -77,18 +77,19 @@ impl Znode {
     fn next_of(results: &mut Bytes, operation: Operation, path: &str) -> Result<Self, Error> {
         const STAT_BYTES: usize = 68;
         let kind = number(results)?;
-        let _is_last_and_code = bytes(results, 5)?;
+        skip(results, 5)?; // Whether it is the last, and the error code
         if kind == NO_OPERATION {
             let code = Some(number(results)?).filter(|code| *code != OK);
             return Self::new(code.ok_or_else(malformed)?, Bytes::new(), path);
         }
-        let whole = results.clone();
+        let rest = &mut results.as_ref();
         match operation {
             _ if kind != operation as i32 => return Err(malformed()),
-            Operation::Data => drop((buffer(results)?, bytes(results, STAT_BYTES)?)),
-            Operation::Children => (0..number(results)?).try_for_each(|_| buffer(results).map(drop))?,
+            Operation::Data => skip_buffer(rest).and_then(|()| skip(rest, STAT_BYTES))?,
+            Operation::Children => (0..number(rest)?).try_for_each(|_| skip_buffer(rest))?,
         }
-        Ok(Self::Found(whole.slice(..whole.len() - results.len())))
+        let length = results.len() - rest.len();
+        Ok(Self::Found(results.split_to(length)))
     }
 
     /// Decodes the response to [`Operation::Data`].
@@ -385,22 +386,32 @@ fn put_path(request: &mut BytesMut, path: &str) {
     request.put_u8(0); // No watch
 }
 
-fn number(response: &mut Bytes) -> Result<i32, Error> {
+fn number(response: &mut impl Buf) -> Result<i32, Error> {
     response.try_get_i32().map_err(|_| malformed())
 }
 
-/// Reads a length and the bytes that follow. The length −1 means no data.
 fn buffer(response: &mut Bytes) -> Result<Bytes, Error> {
-    let length = usize::try_from(number(response)?).unwrap_or(0);
-    bytes(response, length)
+    let length = buffer_length(response)?;
+    Ok(response.split_to(length))
 }
 
-fn bytes(response: &mut Bytes, length: usize) -> Result<Bytes, Error> {
-    if length > response.len() {
-        Err(malformed())
-    } else {
-        Ok(response.split_to(length))
+fn skip_buffer(response: &mut impl Buf) -> Result<(), Error> {
+    let length = buffer_length(response)?;
+    skip(response, length)
+}
+
+/// The length −1 means no data.
+fn buffer_length(response: &mut impl Buf) -> Result<usize, Error> {
+    let length = usize::try_from(number(response)?).unwrap_or(0);
+    (length <= response.remaining()).then_some(length).ok_or_else(malformed)
+}
+
+fn skip(response: &mut impl Buf, length: usize) -> Result<(), Error> {
+    if length > response.remaining() {
+        return Err(malformed());
     }
+    response.advance(length);
+    Ok(())
 }
 
 fn put_frame(buffer: &mut BytesMut, bytes: &[u8]) {

@@ -34,23 +34,24 @@ const ISR_TAG: u32 = 0;
 const LEADER_TAG: u32 = 1;
 const REPLICAS_TAG: u32 = 2;
 
+/// Ids are numbers, because musl compares arrays byte by byte.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ContentRecord {
     Topic {
-        id: [u8; 16],
+        id: u128,
         name: Arc<str>,
     },
     /// Removes the topic with this id, and its settings.
-    RemoveTopic([u8; 16]),
+    RemoveTopic(u128),
     Partition {
-        topic: [u8; 16],
+        topic: u128,
         index: i32,
         replicas: Replicas,
         state: PartitionState,
     },
     /// `None` leaves a value as it is.
     PartitionChange {
-        topic: [u8; 16],
+        topic: u128,
         index: i32,
         replicas: Option<Replicas>,
         isr: Option<Replicas>,
@@ -58,8 +59,8 @@ pub enum ContentRecord {
     },
     /// `None` removes the item.
     Set(Item, Option<Value>),
-    Acl([u8; 16], Item),
-    RemoveAcl([u8; 16]),
+    Acl(u128, Item),
+    RemoveAcl(u128),
 }
 
 impl ContentRecord {
@@ -72,13 +73,13 @@ impl ContentRecord {
             PARTITION => (2, partition),
             CONFIG => (0, config),
             PARTITION_CHANGE => (2, partition_change),
-            REMOVE_TOPIC => (0, |fields| Ok(Some(Self::RemoveTopic(fields.uuid()?)))),
+            REMOVE_TOPIC => (0, |fields| Ok(Some(Self::RemoveTopic(id(fields)?)))),
             SCRAM_CREDENTIAL => (0, |fields| {
                 Ok(Some(Self::Set(scram_user(fields)?, Some(Value::salt(fields.bytes()?)))))
             }),
             CLIENT_QUOTA => (0, quota),
             ACL => (0, acl),
-            REMOVE_ACL => (0, |fields| Ok(Some(Self::RemoveAcl(fields.uuid()?)))),
+            REMOVE_ACL => (0, |fields| Ok(Some(Self::RemoveAcl(id(fields)?)))),
             REMOVE_SCRAM_CREDENTIAL => (0, |fields| Ok(Some(Self::Set(scram_user(fields)?, None)))),
             _ => return Ok(None),
         };
@@ -114,16 +115,20 @@ fn key_and_version(fields: &mut Reader<'_>) -> Result<(u32, u32), Malformed> {
 type Parsed = Result<Option<ContentRecord>, Malformed>;
 type ReadFields = fn(&mut Reader<'_>) -> Parsed;
 
+fn id(fields: &mut Reader<'_>) -> Result<u128, Malformed> {
+    fields.uuid().map(u128::from_be_bytes)
+}
+
 fn topic(fields: &mut Reader<'_>) -> Parsed {
     Ok(Some(ContentRecord::Topic {
         name: fields.text()?.into(),
-        id: fields.uuid()?,
+        id: id(fields)?,
     }))
 }
 
 fn partition(fields: &mut Reader<'_>) -> Parsed {
     let index = fields.int()?;
-    let topic = fields.uuid()?;
+    let topic = id(fields)?;
     let replicas = fields.replicas()?;
     let isr = fields.replicas()?;
     fields.replicas()?; // RemovingReplicas
@@ -144,7 +149,7 @@ fn partition(fields: &mut Reader<'_>) -> Parsed {
 
 fn partition_change(fields: &mut Reader<'_>) -> Parsed {
     let index = fields.int()?;
-    let topic = fields.uuid()?;
+    let topic = id(fields)?;
     let [isr, leader, replicas] = fields.tagged([ISR_TAG, LEADER_TAG, REPLICAS_TAG])?;
     let isr = Reader::field(isr, Reader::replicas)?;
     let replicas = Reader::field(replicas, Reader::replicas)?;
@@ -210,7 +215,7 @@ fn quota(fields: &mut Reader<'_>) -> Parsed {
 }
 
 fn acl(fields: &mut Reader<'_>) -> Parsed {
-    let id = fields.uuid()?;
+    let id = id(fields)?;
     let acl = Acl {
         resource_type: word(fields, &RESOURCE_TYPES)?,
         resource: fields.text()?.to_owned(),
