@@ -1,6 +1,7 @@
 //! What users store in a cluster's metadata: topics, settings, ACLs, quotas and users. ZooKeeper and the metadata log
 //! encode it differently, and both are read into these types.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
@@ -109,13 +110,13 @@ pub enum Kind {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Acl {
-    pub resource_type: String,
+    pub resource_type: Cow<'static, str>,
     pub resource: String,
     pub is_prefix: bool,
     pub principal: String,
     pub host: String,
-    pub operation: String,
-    pub permission: String,
+    pub operation: Cow<'static, str>,
+    pub permission: Cow<'static, str>,
 }
 
 impl Acl {

@@ -277,7 +277,7 @@ impl ContentReader<'_> {
                 let (resource_type, resource) = path.split_once('/').unwrap_or_default();
                 data.acls.into_iter().try_for_each(|entry| {
                     let acl = Acl {
-                        resource_type: resource_type.to_owned(),
+                        resource_type: usual_spelling(resource_type, &RESOURCE_TYPES),
                         resource: resource.to_owned(),
                         is_prefix,
                         principal: entry.principal,
@@ -451,13 +451,9 @@ fn entity_name(znode: &str) -> Option<Cow<'_, str>> {
 }
 
 /// Kafka also accepts these words in upper case (`SecurityUtils.java`).
-fn usual_spelling(word: &str, words: &[&str]) -> String {
-    words
-        .iter()
-        .copied()
-        .find(|usual| usual.eq_ignore_ascii_case(word))
-        .unwrap_or(word)
-        .to_owned()
+fn usual_spelling(word: &str, words: &[&'static str]) -> Cow<'static, str> {
+    let usual = words.iter().find(|usual| usual.eq_ignore_ascii_case(word));
+    usual.map_or_else(|| word.to_owned().into(), |usual| Cow::Borrowed(*usual))
 }
 
 #[derive(Deserialize)]

@@ -187,7 +187,7 @@ fn acl_options(
         permission,
     }: &Acl,
 ) -> [String; 5] {
-    let resource_option = match resource_type.as_str() {
+    let resource_option = match resource_type.as_ref() {
         "Group" => "group",
         "TransactionalId" => "transactional-id",
         "DelegationToken" => "delegation-token",

@@ -1,6 +1,7 @@
 //! Parses the metadata records with topics, settings, ACLs, quotas and users. Credentials and the values of secrets
 //! are skipped here, so they never reach a snapshot.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use crate::kafka::NodeId;
@@ -229,10 +230,10 @@ fn acl(fields: &mut Reader<'_>) -> Parsed {
 }
 
 /// A code that a later release has added stays a number.
-fn word(fields: &mut Reader<'_>, words: &[&str]) -> Result<String, Malformed> {
+fn word(fields: &mut Reader<'_>, words: &[&'static str]) -> Result<Cow<'static, str>, Malformed> {
     let code = fields.byte()?;
     let word = usize::try_from(code)
         .ok()
         .and_then(|code| words.get(code.checked_sub(2)?));
-    Ok(word.map_or_else(|| code.to_string(), ToString::to_string))
+    Ok(word.map_or_else(|| code.to_string().into(), |word| Cow::Borrowed(*word)))
 }

@@ -223,13 +223,13 @@ async fn authorizer_that_allows_everyone_only_matters_with_an_acl() {
     assert_eq!(problems(&open), [""; 0]);
     assert!(warnings(&open).contains(&"new-authorizer"));
     let acl = Item::Acl(Arc::new(Acl {
-        resource_type: "Topic".to_owned(),
+        resource_type: "Topic".into(),
         resource: "orders".to_owned(),
         is_prefix: false,
         principal: "User:shop".to_owned(),
         host: "*".to_owned(),
-        operation: "Read".to_owned(),
-        permission: "Allow".to_owned(),
+        operation: "Read".into(),
+        permission: "Allow".into(),
     }));
     for closed in [ask(false, None), ask(true, Some(&acl))] {
         assert_eq!(problems(&closed), ["clients-keep-access"]);

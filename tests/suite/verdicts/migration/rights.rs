@@ -75,13 +75,13 @@ async fn acl_without_a_type_closes_the_metadata_migration() {
     for (principal, closing) in [("User:billing", &[][..]), ("billing", &["znodes-can-migrate"])] {
         let mut snapshot = snapshot("quorum-up").await;
         let acl = Acl {
-            resource_type: "Topic".to_owned(),
+            resource_type: "Topic".into(),
             resource: "orders".to_owned(),
             is_prefix: false,
             principal: principal.to_owned(),
             host: "*".to_owned(),
-            operation: "Read".to_owned(),
-            permission: "Allow".to_owned(),
+            operation: "Read".into(),
+            permission: "Allow".into(),
         };
         store_in_zookeeper(&mut snapshot, &Item::Acl(Arc::new(acl)), "");
         let report = gate(STAGES[1], None, &snapshot);
