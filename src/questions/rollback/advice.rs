@@ -161,7 +161,9 @@ fn recover_brokers(query: &GateQuery<'_>) -> Option<Action> {
 
 const AWAIT_DROP: Remedy = Remedy::fix(
     "Make sure that Kafka has ended on {nodes}, and ask again in a minute. The gate says when to start Kafka there.",
-);
+)
+.when(When::Hanging)
+.does(Operation::Stop);
 
 /// The starts of the brokers that are down. Empty if the closed gate is itself about such a start, because the advice
 /// must then repair what closes the gate.
