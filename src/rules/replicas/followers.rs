@@ -1,6 +1,8 @@
 //! Whether a replica that is out of sync can catch up without a repair.
 
 use crate::facts::brokers::REPORTED_CONTROLLER;
+use crate::facts::control::is_controlled_by;
+use crate::facts::mode::uses_plain_zookeeper;
 use crate::facts::standing::is_fenced;
 use crate::facts::values::ReportedController;
 use crate::probe::snapshot::Partition;
@@ -19,5 +21,14 @@ pub(super) fn has_commanded_leader(view: &ClusterView<'_>, partition: &Partition
 /// until the controllers unfence that broker.
 pub(super) fn is_catching_up(view: &ClusterView<'_>, partition: &Partition, broker: NodeId) -> bool {
     let is_starting = || view.broker(broker).is_ok() && is_fenced(view, broker).is_proven();
-    !partition.isr.contains(&broker) && (is_online(view, partition, broker) || is_starting())
+    !partition.isr.contains(&broker)
+        && (is_online(view, partition, broker) || is_starting())
+        && !is_left_out(view, broker)
+}
+
+/// The KRaft controllers never add a broker without the migration flag to the in-sync replicas.
+fn is_left_out(view: &ClusterView<'_>, broker: NodeId) -> bool {
+    uses_plain_zookeeper(view, broker)
+        .and(|| is_controlled_by(view, Control::Controllers))
+        .is_proven()
 }

@@ -295,6 +295,21 @@ fn controllers_stop_only_after_the_running_brokers_have_caught_up() {
     assert_eq!(cluster.lab.records("big"), 40);
 }
 
+#[test]
+#[ignore = "needs a cluster, so only a slice runs it"]
+fn controllers_dont_wait_for_a_broker_without_the_migration_flag() {
+    let mut cluster = TwoBrokers::in_dual_write("lost-flag", &[CONTROLLER]);
+    create_filled_topic(&mut cluster, "audit");
+    cluster.remove_lines(2, &["zookeeper.metadata.migration.enable", "controller.listener.names"]);
+    cluster.restart(&[2]);
+    cluster.await_port(2);
+    cluster.lab.await_isr("audit", &[1]);
+
+    assert_eq!(Vec::from_iter(&cluster.roll_back().accepted), NOTHING);
+    cluster.lab.await_isr("audit", &BROKERS);
+    assert!(has_records(&cluster, "audit"));
+}
+
 /// Asks where the directory of broker 1 doesn't exist, as on another host or outside a container.
 fn ask_elsewhere(cluster: &TwoBrokers, question: &str) -> Value {
     let words = shlex::try_join(cluster.lab.command(question).iter().map(String::as_str)).expect("plain words");

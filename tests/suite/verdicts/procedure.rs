@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use kraft_check::cli::values::waiver;
 use kraft_check::facts::subject::Subject;
+use kraft_check::framework::caution::When;
+use kraft_check::framework::remedy::Operation;
 use kraft_check::probe::snapshot::{NodeId, Waiver};
 use kraft_check::questions::health::cluster::health;
 use kraft_check::questions::migration::complete::evaluate;
@@ -15,9 +17,10 @@ use kraft_check::questions::migration::stages::STAGES;
 use kraft_check::questions::migration::status::status;
 use kraft_check::render::{Format, Style, render};
 use kraft_check::report::Verdict;
+use kraft_check::report::action::Action;
 use kraft_check::simulator::{Cluster, Mode};
 use serde_json::{Value, json};
-use support::random::sample;
+use support::random::all_or_some;
 use tokio::time::sleep;
 
 use super::operator::Accident::{self, DiskFailed, Hung, LostFlag, OutOfSync, Stopped};
@@ -28,6 +31,8 @@ const FLAG: &str = "zookeeper.metadata.migration.enable";
 const PAUSE: Duration = Duration::from_secs(15);
 /// Four minutes, in which every passing fault of the simulator ends.
 const RETRIES_MAX: usize = 16;
+/// From this phase of the rehearsal on, a person has stopped the controllers, and says so.
+const CONTROLLERS_STOPPED: usize = 18;
 const PASSING: [Accident; 5] = [Stopped(2), Stopped(3002), Hung(2), LostFlag(2), OutOfSync(2)];
 /// A stopped node is dead.
 const PERMANENT: [Accident; 4] = [Stopped(3), Stopped(1), Stopped(3003), DiskFailed(3)];
@@ -252,7 +257,7 @@ fn review(gate: &str, phases: impl Iterator<Item = usize>) {
         }
     }
     let mut failures = Vec::new();
-    for (phase, passing, permanent) in sample(&cases).copied() {
+    for (phase, passing, permanent) in all_or_some(cases.iter().copied()) {
         let mut decisions = BTreeSet::from(["disk-intact", "hanging", "soaked"].map(String::from));
         if let (Some(Stopped(id)), "rollback") = (permanent, gate) {
             decisions.extend([format!("broker-answers:{id}"), "may-restart".to_owned()]);
@@ -266,7 +271,7 @@ fn review(gate: &str, phases: impl Iterator<Item = usize>) {
                 world: World::new(phase, &Vec::from_iter(passing.into_iter().chain(permanent))),
                 permanent,
                 decisions,
-                goal: json!({"check": format!("gate:{gate}"), "accept": []}),
+                goal: json!({"check": format!("gate:{gate}"), "accept": [], "controllers_stopped": phase >= CONTROLLERS_STOPPED}),
                 taken: BTreeSet::new(),
                 log: Vec::new(),
             };
@@ -308,6 +313,27 @@ async fn rollback_that_needs_a_dead_broker_has_one_decision() {
     // This also covers a broker that only restarts.
     snapshot.expected.accepted = [Waiver::BrokerAnswers(None)].into();
     assert_eq!(ask_for("rollback", &[], None, &snapshot).verdict, Verdict::NotYet);
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_doesnt_wait_for_a_broker_without_the_migration_flag() {
+    let open = ask_for("rollback", &[], None, &World::new(5, &[LostFlag(2)]).look().await);
+    assert_eq!(
+        (open.verdict, open.actions[0].id),
+        (Verdict::Complete, "stop-controllers")
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_stops_a_broker_only_if_it_hangs() {
+    let closed = ask_for("rollback", &[], None, &World::new(2, &[Hung(2)]).look().await);
+    let Action {
+        operation, when, nodes, ..
+    } = &closed.actions[0];
+    assert_eq!(
+        (*operation, *when, nodes.as_slice()),
+        (Operation::Stop, Some(When::Hanging), [Subject::Broker(2)].as_slice())
+    );
 }
 
 #[test]
