@@ -38,7 +38,7 @@ use crate::questions::migration::slow_stage::{RESUME_STAGE, SLOW_STAGE};
 use crate::questions::migration::stages::STAGES;
 use crate::questions::{GATES, every_check, every_notice, every_stage};
 use crate::render::explain::errors::{LAST_LINES, OPEN_PORTS, Texts, texts};
-use crate::render::explain::sentences::{advice, configuration, one, sentence};
+use crate::render::explain::sentences::{advice, configuration, sentence, target};
 use crate::report::exit::{self, EXITS, Exit};
 use crate::report::warning::SettingsWarning;
 use crate::rules::documentation::{self, MIGRATION, MONITORING};
@@ -425,7 +425,7 @@ fn of_check(check: &'static Check) -> Article {
     Article {
         meaning: Some(meaning),
         manual_steps: steps_of(id).unwrap_or(check.manual_steps).to_vec(),
-        fix: vec![advice(&check.remedy, &one("the", of), of)],
+        fix: vec![advice(&check.remedy, &target(of), of)],
         config: configuration(&check.remedy),
         never: check.never.iter().map(|never| sentence(never, of, "")).collect(),
         causes: causes.collect(),

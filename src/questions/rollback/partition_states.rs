@@ -142,13 +142,11 @@ fn rewrite_command(view: &ClusterView<'_>) -> ToolCommand {
 }
 
 fn what_to_expect(view: &ClusterView<'_>) -> [Caution; 2] {
-    let writes: usize = rewrites(view).map(|rewrite| rewrite.versions.len()).sum();
-    let count = if writes > WRITES_MAX {
-        format!("the first {WRITES_MAX} of {writes} writes")
-    } else if writes == 1 {
-        "1 write".to_owned()
-    } else {
-        format!("{writes} writes")
+    let count = match rewrites(view).map(|rewrite| rewrite.versions.len()).sum() {
+        0 => "one write for each missing epoch".to_owned(),
+        1 => "1 write".to_owned(),
+        writes @ ..=WRITES_MAX => format!("{writes} writes"),
+        writes => format!("the first {WRITES_MAX} of {writes} writes"),
     };
     [
         Caution::repair("number-of-writes", "The command makes {count}, and shows no progress.").with("count", count),

@@ -21,7 +21,7 @@ use crate::questions::rollback::advice::{
     NAME_ZOOKEEPER, READ_ZOOKEEPER, REMOVE_CONTROLLERS, RESTART_ANYWAY, RESTART_LEADERS,
 };
 use crate::questions::rollback::checks::RETURN_TOGETHER;
-use crate::render::explain::sentences::{advice, configuration, one, sentence};
+use crate::render::explain::sentences::{advice, configuration, sentence, target};
 use crate::render::explain::{Article, Checklist, Kind, REGISTRATIONS, SeeAlso, chapters, failure, new, steps_of};
 use crate::rules::brokers::first_start::START_NEW_BROKER;
 use crate::rules::documentation::{BROKER_REMOVAL, CONTROLLER_CHANGES, LEADERS, MIGRATION, MONITORING, RESTARTS};
@@ -91,7 +91,7 @@ const SIMPLE_ACTIONS: [(Remedy, Scope, &ManualStep, Option<&str>); 35] = [
 pub(super) fn actions() -> Vec<Article> {
     let mut actions = vec![earlier_stage_first()];
     actions.extend(SIMPLE_ACTIONS.map(|(remedy, of, step, documentation)| {
-        let text = advice(&remedy, &one("the", of), of);
+        let text = advice(&remedy, &target(of), of);
         Article {
             manual_steps: vec![step],
             fix: vec![text.clone()],
@@ -110,9 +110,9 @@ pub(super) fn actions() -> Vec<Article> {
     for (check, remedy) in checks.iter().copied().chain(GUARDS).flat_map(remedies) {
         let id = check.id;
         let of = check.scope;
-        let is_other = |check: &&Check| check.remedy.id == remedy.id && one("the", check.scope) != one("the", of);
+        let is_other = |check: &&Check| check.remedy.id == remedy.id && target(check.scope) != target(of);
         let nodes = if checks.iter().any(is_other) { Scope::Nodes } else { of };
-        let advice = advice(remedy, &one("the", nodes), of);
+        let advice = advice(remedy, &target(nodes), of);
         let index = actions
             .iter()
             .position(|action| action.id == remedy.id)

@@ -27,9 +27,14 @@ pub(super) fn sentence(template: &str, of: Scope, value: &str) -> String {
 }
 
 /// Names one subject of the scope, as in `this broker`.
-pub(super) fn one(determiner: &str, of: Scope) -> String {
+fn one(determiner: &str, of: Scope) -> String {
     of.singular()
         .map_or_else(|| of.words().to_owned(), |noun| format!("{determiner} {noun}"))
+}
+
+/// Names what an action touches. That is a node, even if its check is about the cluster.
+pub(super) fn target(of: Scope) -> String {
+    format!("the {}", of.singular().unwrap_or("node in the report"))
 }
 
 /// `nodes` stands for the nodes of the action.

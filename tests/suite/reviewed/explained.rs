@@ -197,6 +197,14 @@ fn texts_are_sentences_without_placeholders() {
                 topic.id
             );
         }
+        for phrase in [
+            "stop the cluster",
+            "start the cluster,",
+            "removal of the cluster",
+            " 0 writes",
+        ] {
+            assert!(!topic.fix.concat().contains(phrase), "{}: {phrase}", topic.id);
+        }
     }
 }
 
