@@ -157,15 +157,20 @@ run_suite() { # arguments of cargo test, --, arguments of the test programs
     step run_tests "$@"
 }
 
+# The sweeps of the suite take more time than the optimizer. Assertions and checks for overflows stay on.
+optimize() {
+    export CARGO_PROFILE_DEV_OPT_LEVEL=1 CARGO_PROFILE_DEV_LTO=off CARGO_PROFILE_DEV_DEBUG=false
+}
+
 run_default() {
+    optimize
     run_suite --lib --test suite --
     step run_tests --test real_kafka -- --test-threads=2 --include-ignored smallest_migration lost_migration_flags \
         left_over_from_an_earlier created_in_kraft_mode slices::
 }
 
 run_full() { # parts
-    # All cases of the long sweeps take more time than the optimizer. Assertions and checks for overflows stay on.
-    export CARGO_PROFILE_DEV_OPT_LEVEL=1 CARGO_PROFILE_DEV_LTO=off CARGO_PROFILE_DEV_DEBUG=false
+    optimize
     if [ $# -eq 1 ]; then
         step sh tests/install.sh full
         "full_$1"
