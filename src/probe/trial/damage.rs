@@ -115,7 +115,12 @@ impl Inspection<'_> {
     /// The worst damage of a partition directory.
     fn replica(&self, directory: &Path, topic: &str, ends: Ends) -> io::Result<Option<DamagedPath>> {
         let segments = Segments::of(directory)?;
-        let epochs = checkpoints::read(&directory.join(LEADER_EPOCHS));
+        // The disk of a running node is busy, above all during a recovery, so it gets no needless read.
+        let epochs = if self.is_stopped || segments.has_index_before_start() {
+            checkpoints::read(&directory.join(LEADER_EPOCHS))
+        } else {
+            Ok(Vec::new())
+        };
         let needs_end = !self.supplied_topics.contains(topic);
         let found = |damage| Ok(Some(DamagedPath::new(directory, damage)));
         // A power failure can empty a segment, but doesn't delete it.

@@ -64,6 +64,10 @@ impl<'a> Segments<'a> {
         self.indexes.last() > self.logs.last().max(self.leaving.last())
     }
 
+    pub(super) fn has_index_before_start(&self) -> bool {
+        self.indexes.first().is_some_and(|base| self.begins_after(*base))
+    }
+
     /// Whether an earlier segment has only left its index. `start` is the first offset of the log, if it is known.
     /// Such an index below that offset is what an interrupted deletion leaves.
     pub(super) fn has_index_without_segment(&self, start: Option<i64>) -> bool {
