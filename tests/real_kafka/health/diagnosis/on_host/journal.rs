@@ -20,7 +20,8 @@ const WITH_LOG_DIR: &str = "mkdir -p /opt/logs; export KAFKA_OPTS=-Xlog:gc*:file
 #[test]
 #[ignore = "needs root, so only a slice runs it"]
 fn journal_shows_the_cause_of_each_failure() {
-    let exporter = Distribution::fetch(KAFKA).agent(Flavour::Lowercase.agent());
+    // From release 1.0 on, the exporter exits by itself, so Java has no verdict.
+    let exporter = Distribution::fetch(KAFKA).agent(Flavour::Plain.agent());
     Site::with_client(ONE_CONTROLLER, |site, _| {
         site.hosts.as_root(HOST, "systemctl kill --signal=KILL kafka");
         shows(site, &["status=9/KILL"]);
