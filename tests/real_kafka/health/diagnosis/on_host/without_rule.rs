@@ -20,11 +20,13 @@ fn log_of_kafka_4_shows_the_cause() {
     let good = bench.file(2);
     let large_buffer = "log.cleaner.enable=true + log.cleaner.dedupe.buffer.size=1000000000";
     fails_with(&mut bench, &with_mistakes(&good, large_buffer), "OutOfMemoryError");
-    bench.lab.paste(
-        2,
-        &format!("head -c 12 /dev/zero >2/data/{TOPIC}-0/leader-epoch-checkpoint"),
-    );
-    fails_with(&mut bench, &good, "Malformed line in checkpoint file");
+    // A rule finds this damage, and the answer still quotes Kafka.
+    let checkpoint = format!("2/data/{TOPIC}-0/leader-epoch-checkpoint");
+    bench.lab.paste(2, &format!("head -c 12 /dev/zero >{checkpoint}"));
+    bench.exits_with(2, &good);
+    let answer = status_shows(&bench, 2, "Malformed line in checkpoint file");
+    assert_eq!(answer["server_properties"]["fits"], false, "{answer:#}");
+    bench.lab.paste(2, &format!("rm {checkpoint}"));
     for (option, words) in [
         ("-XX:+PrintGCDateStamps", "Unrecognized VM option 'PrintGCDateStamps'"),
         ("$KAFKA_OPTS", "main class $KAFKA_OPTS"),
