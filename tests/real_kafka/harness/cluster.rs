@@ -429,6 +429,8 @@ impl Cluster {
                 self.launch(id);
                 if mode == BrokerMode::Migration {
                     self.free_stuck_leaders();
+                } else if mode == BrokerMode::Zookeeper {
+                    self.free_leaders_after_rollback();
                 }
                 self.await_brokers();
             }

@@ -146,11 +146,28 @@ impl Cluster {
 
     /// If replicas stay out of sync, restarts each leader that kraft-check names. Returns whether there was one.
     pub(crate) fn free_stuck_leaders(&mut self) -> bool {
+        self.restart_leaders(Self::named_stuck_leader)
+    }
+
+    /// After a rollback, a defect of Kafka can end the thread with which a leader adds followers (`kafka-notes.md`).
+    pub(super) fn free_leaders_after_rollback(&mut self) {
+        self.restart_leaders(|cluster| {
+            let has_lost_thread = |id: &i32| {
+                let log = cluster.lab.log_text(*id);
+                let run = log.rsplit("starting (kafka.server.KafkaServer)").next();
+                run.is_some_and(|it| it.contains("group=alter-partition-metrics"))
+            };
+            let leader = cluster.running_broker_ids().into_iter().find(has_lost_thread);
+            leader.inspect(|_| tally::excuse("restart of a leader without its thread for AlterPartition"))
+        });
+    }
+
+    fn restart_leaders(&mut self, find: impl Fn(&Self) -> Option<i32>) -> bool {
         let mut has_restarted = false;
         for _each_may_be_stuck in self.broker_ids() {
             self.wait_for("all running brokers listed", Self::brokers_listed);
             let in_sync = self.attempt(PATIENCE_WITH_LEADERS, "in sync", Self::brokers_in_sync);
-            let Some(stuck) = in_sync.err().and_then(|_| self.named_stuck_leader()) else {
+            let Some(stuck) = in_sync.err().and_then(|_| find(self)) else {
                 break;
             };
             self.stop(stuck);
